@@ -165,7 +165,7 @@ func TestDiskShareOfSnapshots(t *testing.T) {
 	c.awaitFinding(named, false)
 }
 
-// On a single host, an account's volumes, snapshots and objects add up. The safety net yields before anything fails.
+// On a single host, an account's volumes, snapshots and objects add up. Its safety net yields before anything fails.
 func TestDiskShareOfOneFileSystem(t *testing.T) {
 	t.Parallel()
 	c := newCloud(t)
@@ -176,14 +176,14 @@ func TestDiskShareOfOneFileSystem(t *testing.T) {
 	bob.snapshotOf(volume)
 	bob.call("s3", "PUT", "/bucket", nil)
 	bob.call("s3", "PUT", "/bucket/data", randomBytes(1, 12<<20))
-	old := c.admin.putSnapshot(disk{gib: 1}.write(0, randomBytes(99, 8<<20)), false)
+	old := bob.putSnapshot(disk{gib: 1}.write(0, randomBytes(99, 8<<20)), false)
 	c.writeMiB(volume, instance, 42, 43)
 	leave(7)
 	c.awaitFinding("the volumes in "+zone+" of the account "+bob.Account, true)
 	c.wantParts(fmt.Sprint(bob.startUpload()(0, 1)), "has used its share")
 
 	c.eucad("recycle-bin", "set", "--clients")
-	c.admin.ec2("DeleteSnapshot", "SnapshotId="+old)
+	bob.ec2("DeleteSnapshot", "SnapshotId="+old)
 	bob.snapshotOf(volume)
 	c.writeMiB(volume, instance, 43, 44)
 	c.awaitFinding("of the account "+bob.Account, false)

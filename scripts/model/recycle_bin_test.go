@@ -115,7 +115,7 @@ func TestRecycleBinYieldsToGuests(t *testing.T) {
 		t.Errorf("the bin should have only %s:\n%s", newer, list)
 	}
 	c.wantParts(c.eucad("recycle-bin", "status"), "1 for lack of space")
-	c.wantParts(fmt.Sprint(c.try("doctor")), "its oldest entries were purged early")
+	c.wantParts(fmt.Sprint(c.try("doctor")), "entries were purged early")
 }
 
 // BenchmarkRecycleBin compares the median times for a volume of 1 TiB with 256 MiB of data, and an empty one of 1 GiB.

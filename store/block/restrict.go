@@ -17,6 +17,7 @@ import (
 type Usage struct {
 	FileSystem string           // see FileSystemID; "" for Ceph
 	Bytes      map[string]int64 // allocated, by the ID of a volume or base
+	Deficit    int64            `json:",omitempty"` // see Deficit
 }
 
 // InCeph reports whether the pool is.
@@ -41,6 +42,7 @@ func (p Pool) Usage(ctx context.Context) (Usage, error) {
 				}
 			}
 		}
+		u.Deficit = Deficit(p.b.Dir)
 		u.FileSystem, err = FileSystemID(p.b.Dir)
 		return err
 	})

@@ -71,6 +71,16 @@ func DirSpace(dir string) (used, total int64, err error) {
 	return used, used + file.Room(fs), nil
 }
 
+// Deficit returns the bytes of the disk reserve that are in use, or 0 if it cannot tell. DirSpace shows free space only
+// once that much has been freed.
+func Deficit(dir string) int64 {
+	var fs syscall.Statfs_t
+	if syscall.Statfs(dir, &fs) != nil {
+		return 0
+	}
+	return max(0, -file.Surplus(fs))
+}
+
 // cephSpace asks Ceph's monitors about a pool, which may be given as POOL/NAMESPACE.
 func cephSpace(ctx context.Context, pool string) (used, total int64, err error) {
 	pool, _, _ = strings.Cut(pool, "/")

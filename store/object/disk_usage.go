@@ -9,8 +9,17 @@ import (
 // StoredBytes returns the space that some disks take together, finished or not. A block that they share counts once,
 // and unknown names are ignored.
 func (d Disks) StoredBytes(ctx context.Context, names []string) (bytes int64, err error) {
-	chunks, blobs := idSet{}, idSet{}
-	for _, name := range names {
+	added, err := d.AddedBytes(ctx, names)
+	for _, n := range added {
+		bytes += n
+	}
+	return bytes, err
+}
+
+// AddedBytes returns for each disk the space of its blocks that no disk before it has.
+func (d Disks) AddedBytes(ctx context.Context, names []string) ([]int64, error) {
+	chunks, blobs, added := idSet{}, idSet{}, make([]int64, len(names))
+	for i, name := range names {
 		err := d.s.view(ctx, func(c sqldb.Conn) error {
 			all, err := numbers(c, `SELECT chunk FROM extent WHERE disk = ?`, name)
 			for _, chunk := range all {
@@ -23,17 +32,17 @@ func (d Disks) StoredBytes(ctx context.Context, names []string) (bytes int64, er
 				}
 				for _, id := range ids {
 					if blobs.add(id) {
-						bytes += DiskBlock
+						added[i] += DiskBlock
 					}
 				}
 			}
 			return err
 		})
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
 	}
-	return bytes, nil
+	return added, nil
 }
 
 // An idSet is a sparse bitmap, because each TiB has two million blocks.

@@ -3,6 +3,7 @@ package object
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"testing"
 )
 
@@ -24,5 +25,9 @@ func TestStoredBytesCountsSharedBlocksOnce(t *testing.T) {
 	}
 	if got, err := d.StoredBytes(ctx, []string{"a", "copy", "begun", "unknown"}); err != nil || got != 3*DiskBlock {
 		t.Errorf("got %d bytes (%v), want 3 blocks", got, err)
+	}
+	got, err := d.AddedBytes(ctx, []string{"begun", "a", "copy"})
+	if want := []int64{2 * DiskBlock, DiskBlock, 0}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("the disks add %v bytes (%v), want %v", got, err, want)
 	}
 }

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"eucad/roles/loop"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/module/deletion"
 	"eucad/store/module/ec2"
 	"eucad/store/module/rbin"
 )
@@ -31,6 +31,9 @@ const (
 	// File systems and Ceph report freed space late, so evictions are a pass apart until half the reserve is used.
 	urgentInterval = 250 * time.Millisecond
 
+	// A shortage can last, and measuring what takes the space is costly in Ceph. It gets one part in so many of the time.
+	restFactor = 20
+
 	reportFor = 24 * time.Hour
 )
 
@@ -42,11 +45,21 @@ func NextMeasurement(spare int64) time.Duration {
 	return min(time.Duration(spare/maxWriteRate)*time.Second, maxInterval)
 }
 
-// WillFree reports whether a zone, or with "" the storage of snapshots, has entries to evict or data to delete.
-func WillFree(ctx context.Context, rx store.Rx, zone string) (bool, error) {
-	if victims, err := oldest(ctx, rx, zone, "", 1); err != nil || len(victims) > 0 {
+// WillFree reports whether the storage has entries to evict or data to delete.
+func (s Shortage) WillFree(ctx context.Context, db *store.DB, measure UsageFunc) (soon bool, err error) {
+	// This comes first, since an eviction turns its victims into deletions.
+	if victims, err := s.victims(ctx, db, measure); err != nil || len(victims) > 0 {
 		return err == nil, err
 	}
+	err = db.Read(ctx, func(rx store.Rx) (err error) {
+		soon, err = hasDeletions(ctx, rx, s.Zone)
+		return err
+	})
+	return soon, err
+}
+
+// hasDeletions reports whether a zone, or with "" the storage of snapshots, has data to delete.
+func hasDeletions(ctx context.Context, rx store.Rx, zone string) (bool, error) {
 	if zone == "" {
 		snapshots, err := ec2.SnapshotsToCollect(ctx, rx)
 		return len(snapshots) > 0, err
@@ -78,7 +91,12 @@ func (p *place) String() string {
 	return "the volume storage of " + p.zone
 }
 
-// evict serves all places at once, so that a zone that does not answer holds up no other.
+func (p *place) trouble() string {
+	return strings.TrimSpace("the safety net in " + p.String() + " " + p.pool)
+}
+
+// evict serves all zones at once, so that one that does not answer holds up no other. Snapshots come last, because a
+// zone that shares their file system decides on them too.
 func (c *Collector) evict(ctx context.Context) error {
 	places, err := c.allPlaces(ctx)
 	if err != nil {
@@ -86,12 +104,18 @@ func (c *Collector) evict(ctx context.Context) error {
 	}
 	errs := make([]error, len(places))
 	var all sync.WaitGroup
-	for i, p := range places {
-		if p.urgent = false; !c.db.Clock().Now().Before(p.next) {
-			all.Go(func() { errs[i] = c.makeSpace(ctx, p) })
+	for _, snapshots := range []bool{false, true} {
+		for i, p := range places {
+			if (p.zone == "") != snapshots {
+				continue
+			}
+			p.urgent = false
+			if !c.db.Clock().Now().Before(p.next) {
+				all.Go(func() { errs[i] = c.makeSpace(ctx, p) })
+			}
 		}
+		all.Wait()
 	}
-	all.Wait()
 	if slices.ContainsFunc(places, func(p *place) bool { return p.urgent }) &&
 		loop.Pause(ctx, c.db.Clock(), urgentInterval) {
 		c.loop.Wake()
@@ -114,7 +138,16 @@ func (c *Collector) allPlaces(ctx context.Context) (all []*place, err error) {
 		}
 		return nil
 	})
-	return all, err
+	if err != nil {
+		return nil, err
+	}
+	for key, p := range c.places {
+		if !slices.Contains(all, p) {
+			delete(c.places, key)
+			c.db.Troubles().Clear(p.trouble())
+		}
+	}
+	return all, nil
 }
 
 func (c *Collector) measure(ctx context.Context, p *place) (used, total int64, err error) {
@@ -141,18 +174,16 @@ func (c *Collector) makeSpace(ctx context.Context, p *place) error {
 	reserve, free := Reserve(total), total-used
 	if free >= reserve {
 		p.next = c.db.Clock().Now().Add(NextMeasurement(free - reserve))
-		return nil
+		return c.warn(ctx, p, free, reserve)
 	}
 	if free > reserve/2 && c.db.Clock().Now().Sub(p.evictedAt) < passEvery {
 		return nil
 	}
-	var victims []ec2.BinEntry
-	err = c.db.Read(ctx, func(rx store.Rx) (err error) {
-		victims, err = oldest(ctx, rx, p.zone, p.pool, reserve-free)
-		return err
-	})
+	begun := c.db.Clock().Now()
+	victims, err := Shortage{p.zone, p.pool, used, total}.victims(ctx, c.db, c.storage.Usage)
 	if err != nil || len(victims) == 0 {
-		return err
+		p.next = begun.Add(min(restFactor*c.db.Clock().Now().Sub(begun), maxInterval/2))
+		return errors.Join(err, c.warn(ctx, p, free, reserve))
 	}
 	p.evictedAt, p.urgent = c.db.Clock().Now(), true
 	cause := fmt.Sprintf("%s had only %d MiB free", p, max(free, 0)>>20)
@@ -191,32 +222,23 @@ func (c *Collector) awaitsDeletion(ctx context.Context, p *place) (waiting bool,
 	return waiting, err
 }
 
-// oldest returns the oldest entries of a place whose sizes add up to so many bytes. Their data can only be smaller, so
-// none is evicted without need. It leaves out entries whose eviction would free nothing now.
-func oldest(ctx context.Context, rx store.Rx, zone, pool string, bytes int64) (victims []ec2.BinEntry, err error) {
-	gate, err1 := deletion.Load(ctx, rx)
-	paused, err2 := deletion.Paused(ctx, rx)
-	outages, err3 := ec2.ReadOutages(ctx, rx)
-	pending, err4 := ec2.SnapshotsAtWork(ctx, rx)
-	aliases, err5 := ec2.ZoneAliases(ctx, rx)
-	if err := cmp.Or(err1, err2, err3, err4, err5); err != nil || gate.Rehearsal { // its storage may be the original's
-		return nil, err
+// warn tells the operator while storage has no room for the safety net, whether or not that has entries there.
+func (c *Collector) warn(ctx context.Context, p *place, free, reserve int64) error {
+	var net rbin.SafetyNet
+	var problem, err error
+	if free < reserve {
+		err = c.db.Read(ctx, func(rx store.Rx) (err error) {
+			net, err = rbin.LoadSafetyNet(ctx, rx)
+			return err
+		})
 	}
-	kind := ec2.KindVolume
-	if zone == "" {
-		if kind = ec2.KindSnapshot; paused || len(outages) > 0 { // no blocks are collected meanwhile
-			return nil, nil
-		}
+	if net.Retention > 0 {
+		problem = fmt.Errorf("only %d MiB are free, and it needs more than %d MiB; what it keeps can be purged at any time",
+			max(free, 0)>>20, reserve>>20)
 	}
-	all, err := ec2.BinEntries(ctx, rx, kind)
-	for _, e := range all {
-		inUse := func(s cloud.Snapshot) bool { return s.VolumeID == e.ID || s.CopyOf == e.ID }
-		if bytes > 0 && aliases.Cluster(e.Zone) == zone && e.Evictable() && e.Missing.IsZero() &&
-			(pool == "" || pool == e.PoolID) && !slices.ContainsFunc(pending, inUse) {
-			victims, bytes = append(victims, e), bytes-e.SizeGiB<<30
-		}
-	}
-	return victims, err
+	c.db.Troubles().Note(p.trouble(), problem, "add storage or delete data; eucad recycle-bin list shows what it keeps, "+
+		"and eucad recycle-bin purge deletes that")
+	return err
 }
 
 // report shows the last eviction in eucad doctor.
@@ -225,7 +247,7 @@ func (c *Collector) report(ctx context.Context) error {
 		net, err := rbin.LoadSafetyNet(ctx, rx)
 		var problem error
 		if e := net.Evictions; rx.Now().Sub(e.Last).Abs() < reportFor {
-			problem = fmt.Errorf("its oldest entries were purged early at %s, because %s", e.Last.Format(time.RFC3339), e.Cause)
+			problem = fmt.Errorf("entries were purged early at %s, because %s", e.Last.Format(time.RFC3339), e.Cause)
 		}
 		c.db.Troubles().Note("the Recycle Bin", problem, "add storage, or shorten the period with eucad recycle-bin set; "+
 			"the log names the entries")

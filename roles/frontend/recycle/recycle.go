@@ -1,5 +1,6 @@
-// Package recycle empties the Recycle Bin. It purges the entries whose time is up, and evicts the oldest entries of the
-// safety net from storage that is running out of space (evict.go).
+// Package recycle empties the Recycle Bin. It purges the entries whose time is up, and evicts entries of the safety net
+// from storage that is running out of space (evict.go). Those of the account that uses the space go first, and none
+// goes that does not help (choose.go).
 //
 // Each purge is decided again in the transaction that does it, so an owner's restore can never lose a race. A purged
 // row is an ordinary deleted one, whose data package storage removes.
@@ -29,6 +30,7 @@ type Storage struct {
 	Zones     func() []string
 	Volumes   func(ctx context.Context, zone, pool string) (used, total int64, err error) // see ec2.PoolSet.IDs
 	Snapshots func() (used, total int64, err error)
+	Usage     UsageFunc
 }
 
 // A Collector empties the Recycle Bin.
@@ -57,10 +59,12 @@ func (c *Collector) pass(ctx context.Context) error {
 		empty, err = ec2.BinIsEmpty(ctx, rx)
 		return err
 	})
-	if err == nil && !empty {
+	now := c.db.Clock().Now()
+	due := !now.Before(c.nextExpiry)
+	if err == nil && (!empty || due) { // an empty bin needs only the warning
 		err = c.evict(ctx)
 	}
-	if now := c.db.Clock().Now(); !now.Before(c.nextExpiry) {
+	if due {
 		c.nextExpiry = now.Add(expireEvery)
 		err = errors.Join(err, c.expire(ctx), c.report(ctx))
 	}

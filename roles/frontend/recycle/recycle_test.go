@@ -161,20 +161,43 @@ func TestEviction(t *testing.T) {
 		s.recycle("third", "a", 30)
 		s.after(0, "elsewhere paid first second third", 50)
 		s.recycle("fourth", "a", 6)
-		s.after(passEvery, "elsewhere paid third fourth", 50)
-		s.after(passEvery, "elsewhere paid third fourth", 50) // their deletion is under way
+		s.after(passEvery, "elsewhere paid first third fourth", 50) // the second is enough
+		s.after(passEvery, "elsewhere paid first third fourth", 50) // its deletion is under way
 		s.finishDeletions()
-		s.after(2*maxInterval, "elsewhere paid third fourth", 50)
+		s.after(2*maxInterval, "elsewhere paid first third fourth", 50)
 		if got := fmt.Sprint(s.db.Troubles().All()); !strings.Contains(got, "storage of a had only 4096 MiB free") {
 			s.Errorf("eucad doctor shows %s", got)
 		}
 
 		s.recycle("old-snapshot", "", 50)
 		s.recycle("new-snapshot", "", 45)
-		s.after(maxInterval, "elsewhere paid third fourth new-snapshot", 50)
-		if s.after(day, "elsewhere paid third fourth new-snapshot", 50); len(s.db.Troubles().All()) > 0 {
+		s.after(maxInterval, "elsewhere paid first third fourth new-snapshot", 50)
+		if s.after(day, "elsewhere paid first third fourth new-snapshot", 50); len(s.db.Troubles().All()) > 0 {
 			s.Errorf("a day later, eucad doctor shows %v", s.db.Troubles().All())
 		}
+	})
+}
+
+func TestWarningWithoutRoomForTheSafetyNet(t *testing.T) {
+	inSite(t, func(s *site) {
+		free := int64(8 << 30)
+		s.storage.Volumes = func(context.Context, string, string) (int64, int64, error) {
+			return 100<<30 - free, 100 << 30, nil
+		}
+		wantWarning := func(want bool) {
+			s.Helper()
+			if got := fmt.Sprint(s.db.Troubles().All()); strings.Contains(got, "safety net in the volume storage of a") != want {
+				s.Errorf("with %d GiB free, eucad doctor shows %s", free>>30, got)
+			}
+		}
+		s.after(0, "", 0)
+		wantWarning(true)
+		s.recycle("small", "a", 1)
+		s.after(maxInterval, "small", 0)
+		wantWarning(true)
+		free = 11 << 30
+		s.after(maxInterval, "small", 0)
+		wantWarning(false)
 	})
 }
 

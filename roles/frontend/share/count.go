@@ -69,10 +69,7 @@ func (g *Guard) countState(ctx context.Context) (holdings, error) {
 		return nil, err
 	}
 	held := holdings{}
-	for account, l := range limits {
-		if isExempt(l) {
-			continue
-		}
+	for account := range limits {
 		stored, err := g.opt.Objects.Disks().StoredBytes(ctx, contents[account])
 		if err != nil {
 			return nil, err

@@ -2,8 +2,8 @@
 // together.
 //
 // In the second half of the Recycle Bin's reserve, an account may add data only within its quota disk-share. By default
-// it must hold less than remains free, so the largest accounts stop first. The bin evicts in all of that reserve, so it
-// acts before them. Only stored bytes count. Nothing is counted while there is plenty of space.
+// it must hold less than remains free, so the largest accounts stop first. The bin evicts their own entries before
+// that, by the same count (bin.go). Only stored bytes count. Nothing is counted while there is plenty of space.
 //
 // A volume server or node enforces the rule itself, from a list of volumes that it gets ahead of time and that expires
 // (volumes.go). The front end checks snapshot blocks and imports as they arrive (snapshots.go), against a cached count
@@ -46,11 +46,12 @@ type Guard struct {
 	opt   Options
 	zones map[string]*zone // by name and pool, or by node; only the pass uses them
 
-	local   sync.Map // by *zone: the holdings of its volumes, if they share the state directory's file system
+	local   sync.Map // by place: the holdings of its volumes, if they share the state directory's file system
 	refused sync.Map // by account: the bytes of its import, if any, when it was last refused
 
 	counting sync.Mutex
 	count    count
+	binned   binnedSizes
 }
 
 // New returns a Guard. It restricts no volume before Run.

@@ -1,7 +1,9 @@
 package share
 
 import (
+	"fmt"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -65,5 +67,20 @@ func TestContentsByAccount(t *testing.T) {
 	want := map[string][]string{"alice": {"shared"}, "bob": {"deleted", "image", "retained"}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestSplitContents(t *testing.T) {
+	kept, binned := splitContents([]cloud.Snapshot{
+		{ID: "live"},
+		{ID: "older", Recycled: &cloud.Recycled{Entered: time.Unix(1, 0)}},
+		{ID: "newer", Recycled: &cloud.Recycled{Entered: time.Unix(2, 0)}},
+		{ID: "retained", Recycled: retained},
+		{ID: "imported", Hash: "image", Recycled: safetyNet},
+		{ID: "used", Recycled: safetyNet},
+	}, []cloud.Volume{{SnapshotID: "used"}})
+	slices.Sort(kept)
+	if got, want := fmt.Sprint(kept, binned), "[image live retained used] [newer older]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -94,18 +94,14 @@ func (g *Guard) admit(ctx context.Context, account string, unrecorded int64) err
 	}
 	g.db.Troubles().Set(stateTrouble+account, problem, fix)
 	g.refused.Store(account, unrecorded)
-	places := []string{""}
-	for z := range g.local.Range {
-		places = append(places, z.(*zone).name)
-	}
-	return g.db.Read(ctx, func(rx store.Rx) error {
-		for _, zone := range places {
-			if soon, err := recycle.WillFree(ctx, rx, zone); soon || err != nil { // callers retry, as on a full disk
-				return cmp.Or(err, fmt.Errorf("deleted data has yet to be purged: %w", file.ErrNoRoom))
-			}
+	s, _ := g.stateSpace()
+	for _, p := range append(g.localPools(), place{}) {
+		short := recycle.Shortage{Zone: p.name, Pool: p.pool, Used: s.used, Total: s.total}
+		if soon, err := short.WillFree(ctx, g.db, g.BinUsage); soon || err != nil { // callers retry, as on a full disk
+			return cmp.Or(err, fmt.Errorf("deleted data has yet to be purged: %w", file.ErrNoRoom))
 		}
-		return errShare
-	})
+	}
+	return errShare
 }
 
 // stateProblem returns nil unless the account is over its share of a nearly full state directory.

@@ -28,6 +28,11 @@ type zone struct {
 	restricted bool
 }
 
+// A place identifies a zone's pool, or a node's instance store.
+type place struct{ name, node, pool string }
+
+func (z *zone) place() place { return place{z.name, z.node, z.pool.ID} }
+
 // A server has pools; see volume.Pools.
 type server interface {
 	PoolSpace(ctx context.Context, pool string) (used, total int64, err error)
@@ -85,7 +90,7 @@ func (g *Guard) followPools(ctx context.Context) error {
 	}
 	for key, z := range g.zones {
 		if current[key] == nil {
-			g.local.Delete(z)
+			g.local.Delete(z.place())
 			g.db.Troubles().Among(z.trouble(), nil, "")
 		}
 	}
@@ -100,7 +105,7 @@ func (g *Guard) watch(ctx context.Context, z *zone) error {
 	if err == nil && usage != nil {
 		r, err = g.decide(ctx, z, s, usage)
 	} else {
-		g.local.Delete(z)
+		g.local.Delete(z.place())
 		if z.restricted {
 			g.db.Troubles().Among(z.trouble(), nil, "")
 		}
@@ -137,35 +142,49 @@ func (g *Guard) measure(ctx context.Context, z *zone) (_ server, s space, _ *blo
 	return server, s, &usage, err
 }
 
-// decide returns the restriction that a zone needs, and reports it to the operator once it has an effect.
-func (g *Guard) decide(ctx context.Context, z *zone, s space, usage *block.Usage) (r block.Restriction, err error) {
-	var volumes []cloud.Volume
-	var limits map[string]cloud.Limits
+// A poolCount is what accounts hold of a zone's pool or a node's disk.
+type poolCount struct {
+	volumes []cloud.Volume
+	limits  map[string]cloud.Limits
+	held    holdings
+	local   bool // it shares the state directory's file system, all of which is counted
+}
+
+func (g *Guard) countPool(ctx context.Context, z *zone, s space, usage *block.Usage) (p poolCount, err error) {
 	err = g.db.Read(ctx, func(rx store.Rx) (err error) {
-		if limits, err = allLimits(ctx, rx); err == nil {
-			volumes, err = z.volumes(ctx, rx)
+		if p.limits, err = allLimits(ctx, rx); err == nil {
+			p.volumes, err = z.volumes(ctx, rx)
 		}
 		return err
 	})
 	if err != nil {
-		return r, err
+		return p, err
 	}
-	owners, held := volumeOwners(volumes, limits), holdings{}
-	for id, account := range owners {
-		held[account] += usage.Bytes[id]
+	p.held = holdings{}
+	for id, account := range volumeOwners(p.volumes, nil) { // exempt accounts count too, for the Recycle Bin
+		p.held[account] += usage.Bytes[id]
 	}
-	if id, err := block.FileSystemID(g.opt.Dir); err == nil && id == usage.FileSystem {
-		g.local.Store(z, held)
-		if held, err = g.stateHoldings(ctx, s); err != nil {
-			return r, err
-		}
+	if id, err := block.FileSystemID(g.opt.Dir); err != nil || id != usage.FileSystem {
+		return p, nil
 	}
-	r, problems := s.restriction(usage, owners, func(account string) bool {
-		return s.overShare(limits[account], held[account])
+	g.local.Store(z.place(), p.held)
+	p.local = true
+	p.held, err = g.stateHoldings(ctx, s)
+	return p, err
+}
+
+// decide returns the restriction that a zone needs, and reports it to the operator once it has an effect.
+func (g *Guard) decide(ctx context.Context, z *zone, s space, usage *block.Usage) (block.Restriction, error) {
+	p, err := g.countPool(ctx, z, s, usage)
+	if err != nil {
+		return block.Restriction{}, err
+	}
+	r, problems := s.restriction(usage, volumeOwners(p.volumes, p.limits), func(account string) bool {
+		return s.overShare(p.limits[account], p.held[account])
 	}), map[string]error{}
-	for _, v := range volumes {
+	for _, v := range p.volumes {
 		if r.IDs[v.ID] && s.nearlyFull() {
-			problems[v.AccountID] = s.problem(held[v.AccountID], "its writes that need more space are paused")
+			problems[v.AccountID] = s.problem(p.held[v.AccountID], "its writes that need more space are paused")
 		}
 	}
 	g.db.Troubles().Among(z.trouble(), problems, fix)
