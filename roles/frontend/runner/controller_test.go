@@ -306,6 +306,34 @@ func TestStepsAreBudgetedAndAutomatic(t *testing.T) {
 	})
 }
 
+func TestStepsRowsAreCharged(t *testing.T) {
+	inSite(t, func(_ context.Context, j *job) error {
+		if j.ID == "hog" { // it grows forever
+			j.Due, j.Text = time.Now().Add(time.Second), j.Text+strings.Repeat("x", 200<<10)
+		}
+		return nil
+	}, func(s *site) {
+		s.changeAccount(s.alice, func(tx store.Tx, a *cloud.Account) error {
+			a.Limits = cloud.Limits{Set: map[string]int64{cloud.QuotaStoreMiB: 1}}
+			return store.Accounts.Put(s.t.Context(), tx, *a)
+		})
+		s.add(s.alice, 0, "hog")
+		time.Sleep(time.Minute)
+		rows, written, err := s.db.Charged(s.t.Context(), s.alice)
+		if s.must(err); rows < 1<<20 || rows > 3<<20 || written < rows {
+			s.t.Errorf("the account has %d bytes of rows, and has written %d; want its limit and a reserve", rows, written)
+		}
+		s.expectDoctor("the account alice", true)
+
+		s.add(s.alice, time.Hour, "hog")
+		s.mu.Lock()
+		s.attempts = nil
+		s.mu.Unlock()
+		s.add(s.bob, 0, "other")
+		s.expect(0, "other")
+	})
+}
+
 func TestControllerNeedsPolicies(t *testing.T) {
 	t.Parallel()
 	db, err := stores.Open(t, filepath.Join(t.TempDir(), "store"))
