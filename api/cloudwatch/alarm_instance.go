@@ -112,19 +112,23 @@ func (p *approval) check(a *cloudwatch.Alarm) error {
 // actionController runs the stored EC2 actions.
 func (s *alarmServer) actionController() service.Controller {
 	return service.Controller{Name: "alarm actions", On: []store.Kind{cloudwatch.KindAction},
-		Due: cloudwatch.InstanceActionsDue, Suspended: service.Continue, InDoubt: service.Continue,
-		Step: func(ctx context.Context, item store.Due) error {
-			var a cloudwatch.InstanceAction
-			var pending bool
-			err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
-				a, pending, err = cloudwatch.InstanceActions.Find(ctx, rx, item.ID)
-				return err
-			})
-			if !pending {
-				return err
-			}
-			return s.runInstanceAction(ctx, &a)
-		}}
+		Due: cloudwatch.InstanceActionsDue, Step: s.stepAction, Suspended: service.Continue, InDoubt: service.Continue}
+}
+
+// stepAction keeps the order of an instance's actions, also when an earlier one must be retried.
+func (s *alarmServer) stepAction(ctx context.Context, item store.Due) error {
+	var a cloudwatch.InstanceAction
+	var pending, overtakes bool
+	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
+		if a, pending, err = cloudwatch.InstanceActions.Find(ctx, rx, item.ID); pending {
+			overtakes, err = a.Overtakes(ctx, rx)
+		}
+		return err
+	})
+	if err != nil || !pending || overtakes {
+		return err
+	}
+	return s.runInstanceAction(ctx, &a)
 }
 
 // runInstanceAction returns an error if the action must be retried.

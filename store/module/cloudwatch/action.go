@@ -2,6 +2,7 @@ package cloudwatch
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"eucad/store"
@@ -58,4 +59,11 @@ type Scaler interface {
 // InstanceActionsDue lists all actions for a controller.
 func InstanceActionsDue(ctx context.Context, rx store.Rx) ([]store.Due, error) {
 	return rx.Due(ctx, `SELECT id, account_id, 0 FROM `+string(KindAction)+` ORDER BY id`)
+}
+
+// Overtakes reports whether an earlier action on the same instance has no result yet.
+func (a *InstanceAction) Overtakes(ctx context.Context, rx store.Rx) (bool, error) {
+	earlier, err := InstanceActions.Query(ctx, rx, InstanceActions.Where("account_id = ? AND id < ?"),
+		a.Alarm.AccountID, a.ID)
+	return slices.ContainsFunc(earlier, func(e InstanceAction) bool { return e.InstanceID == a.InstanceID }), err
 }
