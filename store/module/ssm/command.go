@@ -158,10 +158,17 @@ func CommandsDue(ctx context.Context, rx store.Rx) ([]store.Due, error) {
 	return append(early, due...), err
 }
 
-// DueInvocations returns those for which CommandsDue has listed a command.
-func DueInvocations(ctx context.Context, rx store.Rx, command string) ([]Invocation, error) {
-	return Invocations.Query(ctx, rx, `SELECT body FROM ssm_invocation WHERE command_id = ? AND due > 0
+// DueInvocations returns those for which CommandsDue has listed a command. With an error, it returns the readable ones.
+func DueInvocations(ctx context.Context, rx store.Rx, command string) (due []Invocation, _ error) {
+	ids, err := rx.Column(ctx, `SELECT id FROM ssm_invocation WHERE command_id = ? AND due > 0
 		AND (due <= ? OR due > ?) ORDER BY due, id`, command, millis(rx.Now()), millis(rx.Now().Add(2*MaxWait)))
+	for _, id := range ids {
+		v, ok, findErr := Invocations.Find(ctx, rx, id)
+		if err = cmp.Or(err, findErr); ok {
+			due = append(due, v)
+		}
+	}
+	return due, err
 }
 
 // OpenInvocations returns those of an instance that are neither queued nor ended.
