@@ -133,7 +133,8 @@ func (f *FrontEnd) checkDeletion(ctx context.Context, account string) error {
 		}
 		if n > 0 {
 			return cloud.Faultf("InvalidParameterValue", "The account cannot be deleted: bucket %s has %d locked object "+
-				"versions. Remove their legal holds and wait until their retention ends, or suspend the account.", b.Name, n)
+				"versions. Suspend the account until their locks end, or override them with 'eucad account lift-locks %s'.",
+				b.Name, n, account)
 		}
 	}
 	if err := f.db.Read(ctx, func(rx store.Rx) error { return ec2.CheckNoLocks(ctx, rx, account) }); err != nil {
