@@ -95,6 +95,8 @@ var computed = map[string]string{
 	"api/s3/error.go":          "its TestCodes",
 	"api/s3/setting.go":        "its TestCodes",
 
+	"store/cloud/charge/rules.go": "TestRecordLimitInEachService",
+
 	"api/console/lifecycle/role.go": "IAM and DLM, whose faults it passes on",
 
 	"api/cloudformation/resource/step.go": "the services, whose faults it replays",
