@@ -99,6 +99,7 @@ func (f *FrontEnd) buildServices(types *cloud.Types, policy place.Policy) error 
 	repair := storage.Repair{DB: db, Contents: contents, Disks: contents.Disks, Trail: f.gate.Trail}
 	f.deps = service.Deps{DB: db, Site: cfg.Site, Directory: f.gate.Directory, Client: f.api,
 		Keys: kms.NewKeys(cfg.Site.Region), Budget: f.api.Budget}
+	db.Troubles().Watch(f.api.Budget.Troubles)
 	f.FlowLogs = flowlog.New(f.deps, filepath.Join(cfg.Dir, "flow-logs"), objects.DeliverFlowLog)
 	f.streams = f.newConnect()
 	f.agents = managed.New(managed.Options{Deps: f.deps, Series: f.Series, Trail: f.gate.Trail, Count: books.Count,

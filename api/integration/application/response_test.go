@@ -3,6 +3,7 @@ package application
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 	"eucad/api/service"
 	"eucad/api/service/servicetest"
 	"eucad/store/base/budget"
+	"eucad/store/base/trouble"
 )
 
 // stalledClients read no large response until they resume.
@@ -130,6 +132,8 @@ func TestUnsentResponsesCount(t *testing.T) {
 				stalled := c.stalled.Load()
 				c.start(tt.code, mine) // it waits for the others
 				c.resume()
+				s.equal("eucad doctor names the account", slices.ContainsFunc(s.FrontEnd().DB().Troubles().All(),
+					func(t trouble.Trouble) bool { return t.What == "account "+s.Root.Account }), true)
 				s.equal("some were throttled, and some stalled", stalled > 0 && stalled < clients, true)
 				s.equal("served, throttled", []int64{c.served.Load(), c.throttled.Load()}, []int64{stalled + 1, clients - stalled})
 			})
