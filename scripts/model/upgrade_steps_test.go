@@ -75,3 +75,13 @@ func TestUpgradeSteps(t *testing.T) {
 		t.Error("the check has changed the store")
 	}
 }
+
+func TestUpgradeStepForALargeStore(t *testing.T) {
+	t.Parallel()
+	c, _ := unpackRelease(t, lastRelease)
+	c.front.env = []string{"EUCAD_ROLE=frontend"}
+	c.run("mv", c.front.dir, c.path("unpacked"))
+	c.smallDisk(c.front.dir, 20) // of which the fixture's store is more than one account's share
+	c.run("cp", "-a", c.path("unpacked")+"/.", c.front.dir)
+	c.wantParts(c.eucad("doctor", "--upgrade-from", "0.11.0"), "unable to add more", "store-share")
+}

@@ -9,7 +9,9 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/config"
 	"eucad/store/cloud"
+	"eucad/store/cloud/charge"
 	"eucad/store/module/ec2"
+	"eucad/store/sql/sqldb"
 )
 
 func globalNames(_ context.Context, h host) ([]admin.Finding, error) {
@@ -108,4 +110,22 @@ func plaintext(_ context.Context, h host) ([]admin.Finding, error) {
 		Scan(&some)
 	return noteIf(some, "the first start will encrypt launch templates and log events, and rewrite their databases",
 		"keep free space of their size; once you will not roll back, delete the plaintext copies *.before-*"), err
+}
+
+// largeStore compares the whole store with one account's limit, because counting each account would read all of it.
+func largeStore(_ context.Context, h host) ([]admin.Finding, error) {
+	if h.store == nil {
+		return nil, nil
+	}
+	query, disk := `SELECT page_count * page_size FROM pragma_page_count, pragma_page_size`, charge.DiskSize(h.Dir)
+	if h.store.Dialect() == sqldb.PostgreSQL {
+		query, disk = `SELECT pg_database_size(current_database())`, charge.Unlimited
+	}
+	var size int64
+	err := h.store.Row(query).Scan(&size)
+	limit := charge.TermsOf("", new(cloud.Limits), disk, disk).Rows
+	return noteIf(size > limit.Bytes,
+		fmt.Sprintf("the store has %d MiB, and an account with over %d MiB of records will be unable to add more",
+			size>>20, limit.Bytes>>20),
+		"after the upgrade, eucad account limit NAME shows an account's use, and raises "+limit.Quota), err
 }

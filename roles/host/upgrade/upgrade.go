@@ -51,6 +51,7 @@ var steps = []step{
 	{"AWS's host names", globalNames},
 	{"session documents", sessionKeys},
 	{"accounts", accountSettings},
+	{"the size of accounts", largeStore},
 	{"images", metadataTokens},
 	{"stacks", stackVolumes},
 	{"volumes", nodeLocalVolumes},
