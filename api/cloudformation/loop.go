@@ -13,6 +13,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/base/budget"
+	"eucad/store/base/clock"
 	cfn "eucad/store/module/cloudformation"
 )
 
@@ -68,7 +69,7 @@ func (s *server) takeTurns(ctx context.Context) (next time.Time, _ error) {
 		return now, nil
 	}
 	for _, r := range s.runs {
-		next = earliest(next, earliest(r.due, now.Add(recheck)))
+		next = clock.Earliest(next, clock.Earliest(r.due, now.Add(recheck)))
 	}
 	return next, nil
 }
@@ -146,12 +147,4 @@ func (r *run) unload() {
 		}
 	}
 	r.workspace = nil
-}
-
-// earliest treats the zero time as never.
-func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
 }

@@ -17,6 +17,7 @@ import (
 
 	"eucad/api/cloudformation/resource"
 	"eucad/store"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	cfn "eucad/store/module/cloudformation"
 )
@@ -226,7 +227,7 @@ func (h *host) finish() {
 		r.due = h.nextPoll(now)
 	case waits && waiting.Until.After(s.Now):
 		r.progressed = later(r.progressed, now.Add(-4*maxPoll))
-		r.due = earliest(now.Add(waiting.Until.Sub(s.Now)), h.nextPoll(now))
+		r.due = clock.Earliest(now.Add(waiting.Until.Sub(s.Now)), h.nextPoll(now))
 	case (waits || transient) && h.waited(r.progressed) < stepTimeout:
 		if r.due = h.nextPoll(now); transient && cloud.FaultCode(h.err) == "" && r.logged != r.Step {
 			r.logged = r.Step

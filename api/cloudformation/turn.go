@@ -9,6 +9,7 @@ import (
 
 	"eucad/store"
 	"eucad/store/base/budget"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	cfn "eucad/store/module/cloudformation"
 	"eucad/store/module/deletion"
@@ -298,4 +299,4 @@ func (r *run) commit(ctx context.Context, end ending) error {
 }
 
 // later schedules another turn.
-func (r *run) later(d time.Duration) { r.due = earliest(r.due, r.DB.Now().Add(d)) }
+func (r *run) later(d time.Duration) { r.due = clock.Earliest(r.due, r.DB.Now().Add(d)) }

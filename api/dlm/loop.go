@@ -9,6 +9,7 @@ import (
 
 	"eucad/api/service"
 	"eucad/store"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/module/dlm"
 	"eucad/store/module/outbox"
@@ -133,7 +134,7 @@ func (p *policy) save(ctx context.Context, tx store.Tx) error {
 	}
 	p.Planned, p.Due = now, p.Review
 	for _, next := range p.Next {
-		p.Due = earliest(p.Due, next)
+		p.Due = clock.Earliest(p.Due, next)
 	}
 	switch {
 	case p.Enabled.IsZero():
@@ -174,12 +175,4 @@ func note(message *string, what string, err error) error {
 		*message = fmt.Sprintf("%.500s", what+": "+f.Code+": "+f.Msg)
 	}
 	return nil
-}
-
-// earliest treats the zero time as never.
-func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
 }

@@ -10,6 +10,7 @@ import (
 	"eucad/api/ec2/permission"
 	"eucad/api/ec2/volume"
 	"eucad/store"
+	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/module/deletion"
 	"eucad/store/module/dlm"
@@ -74,11 +75,11 @@ func (v *verdict) findExpired(ctx context.Context, rx store.Rx, seen *dlm.Policy
 		v.failure = cmp.Or(v.failure, latestFailure(all))
 	}
 	expired, again := p.expired(all, rx.Now())
-	if v.again = earliest(v.again, again); len(expired) == 0 {
+	if v.again = clock.Earliest(v.again, again); len(expired) == 0 {
 		return nil, nil
 	}
 	if paused, err := deletion.Paused(ctx, rx); paused || rx.CheckAccountActive(ctx, p.AccountID) != nil {
-		v.again = earliest(v.again, rx.Now().Add(recheck))
+		v.again = clock.Earliest(v.again, rx.Now().Add(recheck))
 		return nil, err
 	}
 	return expired, nil
@@ -90,7 +91,7 @@ func (p *policy) expired(all []inspected, now time.Time) (expired []inspected, a
 	newerGood, superseded := map[string]int64{}, false
 	for _, b := range all {
 		if b.condition == pending { // polled ever more slowly
-			again = earliest(again, now.Add(min(max(now.Sub(p.Run.Started)/4, time.Second/4), recheck)))
+			again = clock.Earliest(again, now.Add(min(max(now.Sub(p.Run.Started)/4, time.Second/4), recheck)))
 			continue
 		}
 		keep := false
@@ -101,7 +102,7 @@ func (p *policy) expired(all []inspected, now time.Time) (expired []inspected, a
 			case expires.IsZero():
 				keep = keep || newerGood[name] < *s.RetainRule.Count
 			case expires.After(now):
-				keep, again = true, earliest(again, expires)
+				keep, again = true, clock.Earliest(again, expires)
 			case expires.Before(p.Enabled): // as on AWS, what expired while the policy was disabled stays
 				keep = true
 			}

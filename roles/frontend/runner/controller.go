@@ -105,7 +105,7 @@ func (c *controller) pass(ctx context.Context) (next time.Time, _ error) {
 		all, err := c.Due(ctx, rx)
 		for _, item := range all {
 			if item.At.After(rx.Now()) {
-				next = earliest(next, item.At)
+				next = clock.Earliest(next, item.At)
 			} else {
 				due = append(due, item)
 			}
@@ -115,7 +115,7 @@ func (c *controller) pass(ctx context.Context) (next time.Time, _ error) {
 	if err != nil {
 		return next, err
 	}
-	next = earliest(next, c.startTurns(ctx, due, changes))
+	next = clock.Earliest(next, c.startTurns(ctx, due, changes))
 	if len(due) > longList {
 		clock.Sleep(ctx, c.db.Clock(), time.Duration(len(due))*restPerItem)
 	}
@@ -136,7 +136,7 @@ func (c *controller) startTurns(ctx context.Context, due []store.Due, changes ui
 		switch r, rests := c.rests[item.ID]; {
 		case c.busy[item.Account]: // the end of its turn starts a pass
 		case rests && r.until.After(now) && !c.cutsShort(r, item, changes):
-			next = earliest(next, wall.Add(r.until.Sub(now)))
+			next = clock.Earliest(next, wall.Add(r.until.Sub(now)))
 		default:
 			turns[item.Account] = append(turns[item.Account], item)
 		}
@@ -158,12 +158,4 @@ func (c *controller) startTurns(ctx context.Context, due []store.Due, changes ui
 // may be the failing step itself.
 func (c *controller) cutsShort(r rest, item store.Due, changes uint64) bool {
 	return r.backoff == 0 && (!item.At.Equal(r.item.At) || c.Every == 0 && !r.waits && changes != r.changes)
-}
-
-// earliest treats the zero time as never.
-func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
 }

@@ -68,6 +68,14 @@ func Or(c Clock) Clock {
 // Since returns how much time of c has passed since its Now was t.
 func Since(c Clock, t time.Time) time.Duration { return c.Now().Sub(t) }
 
+// Earliest returns the earlier of two deadlines. The zero time is none.
+func Earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
 // Sleep waits until d of c has passed, and reports whether ctx still goes on.
 func Sleep(ctx context.Context, c Clock, d time.Duration) bool {
 	t := c.NewTimer(d)
