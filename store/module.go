@@ -56,7 +56,8 @@ type Module struct {
 	// CloseAccount runs when the deletion of an account begins.
 	CloseAccount func(ctx context.Context, tx Tx, account string) error
 
-	// DeleteAccount runs before an account's remaining rows are deleted, for which no write hook of a table runs.
+	// DeleteAccount runs before an account's remaining rows are deleted, for which no write hook of a table runs. It
+	// runs again for each batch of a large account.
 	DeleteAccount func(ctx context.Context, tx Tx, account string) error
 
 	// Suspended runs when the operator suspends or resumes an account, and when a restore holds one. It may run several

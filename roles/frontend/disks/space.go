@@ -20,7 +20,8 @@ func (d *Disks) binStorage() recycle.Storage {
 		}
 		return d.StateSpace()
 	}
-	return recycle.Storage{Zones: d.Zones.Clusters, Volumes: d.Pools.Space, Snapshots: snapshots}
+	return recycle.Storage{Zones: d.Zones.Clusters, Volumes: d.Pools.Space, Snapshots: snapshots,
+		Usage: d.Contents.shares.BinUsage}
 }
 
 func (d *Disks) newShares() *share.Guard {

@@ -23,8 +23,10 @@ import (
 	"eucad/net/stale"
 	"eucad/roles/config"
 	"eucad/roles/frontend/runner"
+	"eucad/store/backup"
 	"eucad/store/base/crash"
 	"eucad/store/base/trouble"
+	"eucad/store/sql/sqlite"
 )
 
 const (
@@ -187,7 +189,12 @@ func Unix(name string) (net.Listener, error) {
 		return nil, fmt.Errorf("another eucad is running in %s", filepath.Dir(name))
 	}
 	os.Remove(name)
-	l, err := net.Listen("unix", name)
+	var l net.Listener
+	// On XFS, even a socket needs disk space.
+	err := sqlite.UsingReserve(backup.Databases(filepath.Dir(name)).Store, func() (err error) {
+		l, err = net.Listen("unix", name)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
