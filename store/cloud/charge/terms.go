@@ -58,7 +58,9 @@ func IndexTerms(l *cloud.Limits, rowsDisk, logDisk int64) Terms {
 	if rowsDisk != Unlimited {
 		rowsDisk /= 2
 	}
-	return Terms{Log: logLimit(l, logDisk), Rows: quotaOf(l, &objectsQuota, 30).within(l, &diskQuota, rowsDisk)}
+	rows := quotaOf(l, &objectsQuota, 30).within(l, &diskQuota, rowsDisk)
+	rows.Bytes = max(rows.Bytes, minReserve) // buckets have a quota of their own
+	return Terms{Log: logLimit(l, logDisk), Rows: rows}
 }
 
 // logLimit lets an account fill its share of the disk in a day, and replace it.
