@@ -82,7 +82,7 @@ same(s3.put_object(**k, Body=b"x")["ServerSideEncryption"], "AES256")
 
 # Object lock.
 k = bucket("locked", ObjectLockEnabledForBucket=True)
-later = datetime.datetime(2100, 1, 1, tzinfo=datetime.timezone.utc)
+later = datetime.datetime(datetime.date.today().year + 5, 1, 1, tzinfo=datetime.timezone.utc)
 refused("InvalidRequest", s3.put_object, Bucket="plain", Key="k", ObjectLockLegalHoldStatus="ON")
 refused("InvalidBucketState", s3.put_bucket_versioning, Bucket="locked", VersioningConfiguration={"Status": "Suspended"})
 config = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 1}}}
