@@ -86,7 +86,9 @@ func TestStateDiskFullOfRows(t *testing.T) {
 	a.addData()
 	bob.launch(image)
 	c.must(bob.addTemplate("first", 100))
-	fill := func(name string) { c.wantParts(fmt.Sprint(bob.addTemplate(name, 10_000)), "Unavailable", "disk is full") }
+	fill := func(name string) {
+		c.wantParts(fmt.Sprint(bob.addTemplate(name, 10_000)), "Unavailable", "disk is full")
+	}
 	fill("second")
 	c.wantParts(fmt.Sprint(c.try("doctor")), "the store's disk", "it is full")
 	bob.ec2("DeleteLaunchTemplate", "LaunchTemplateName=first")

@@ -38,7 +38,9 @@ var stores = moduletest.New(store.Module{Name: "jobs", Tables: []store.AnyTable{
 
 func jobController(db *store.DB, work func(context.Context, *job) error) service.Controller {
 	return service.Controller{Name: "jobs", On: []store.Kind{jobs.Kind}, Suspended: service.Wait, InDoubt: service.Wait,
-		Due: func(ctx context.Context, rx store.Rx) ([]store.Due, error) { return rx.DueIn(ctx, jobs.Kind, "id", "due") },
+		Due: func(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+			return rx.DueIn(ctx, jobs.Kind, "id", "due")
+		},
 		Step: func(ctx context.Context, item store.Due) error {
 			var j job
 			err := db.Read(ctx, func(rx store.Rx) (err error) {
