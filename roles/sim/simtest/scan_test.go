@@ -2,8 +2,10 @@ package simtest
 
 import (
 	"context"
+	"maps"
 	"net/netip"
 	"runtime"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +13,7 @@ import (
 	netsim "eucad/net/sim"
 	"eucad/roles/sim"
 	"eucad/store/cloud"
+	"eucad/store/sql/sqlite"
 )
 
 // The life of one instance must cost the same in a cloud of any size. So none of its statements, in the API or in
@@ -66,6 +69,8 @@ func TestHotPathsScanNoTable(t *testing.T) {
 		delete(counts, "SELECT MIN(posted), SUM(size) FROM console") // runs on a timer, not for each instance
 		// So does the collection of metrics.
 		delete(counts, "SELECT body FROM instance WHERE state = 'running' ORDER BY id")
+		// So does the count of disk shares, if the machine that runs this test is short of space.
+		maps.DeleteFunc(counts, func(query string, _ sqlite.Counts) bool { return strings.Contains(query, "'Pool' = ") })
 		runs := 0
 		for query, n := range counts {
 			if runs += n.Runs; n.Scanned > n.Runs*others/2 || n.Recompiled > 0 {
