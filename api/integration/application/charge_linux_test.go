@@ -153,8 +153,10 @@ func TestRewritingObjectsIsLimited(t *testing.T) {
 		untilRefused(99, func(n int) *servicetest.Response {
 			return s.Root.REST("s3", "DELETE", fmt.Sprint("/mine/", n), "")
 		}).OK()
-		s.limit(cloud.QuotaObjects, 0) // the index of any engine is counted
-		put(0).Fails("ServiceQuotaExceededException", "object-gib")
-		s.Root.REST("s3", "PUT", "/mine/empty", "").Fails("ServiceQuotaExceededException", "object-gib")
+		s.limit(cloud.QuotaStoreWrites, 100)
+		s.limit(cloud.QuotaObjects, 0) // the index of any engine is counted, beyond a minimum for buckets
+		untilRefused(400, func(n int) *servicetest.Response {
+			return s.Root.REST("s3", "PUT", fmt.Sprintf("/mine/%01000d", n), "", "X-Amz-Meta-Text", strings.Repeat("x", 2000))
+		}).Fails("ServiceQuotaExceededException", "object-gib")
 	})
 }

@@ -82,7 +82,8 @@ same(s3.put_object(**k, Body=b"x")["ServerSideEncryption"], "AES256")
 
 # Object lock.
 k = bucket("locked", ObjectLockEnabledForBucket=True)
-later = datetime.datetime(datetime.date.today().year + 5, 1, 1, tzinfo=datetime.timezone.utc)
+later = datetime.datetime(2100, 1, 1, tzinfo=datetime.timezone.utc)
+until = later.replace(year=datetime.date.today().year + 5)  # within the quota lock-days
 refused("InvalidRequest", s3.put_object, Bucket="plain", Key="k", ObjectLockLegalHoldStatus="ON")
 refused("InvalidBucketState", s3.put_bucket_versioning, Bucket="locked", VersioningConfiguration={"Status": "Suspended"})
 config = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 1}}}
@@ -97,8 +98,8 @@ s3.put_object_legal_hold(**v, LegalHold={"Status": "ON"})
 refused("AccessDenied", s3.delete_object, **v, BypassGovernanceRetention=True)
 s3.put_object_legal_hold(**v, LegalHold={"Status": "OFF"})
 w = {**k, "VersionId": s3.copy_object(**k, CopySource="plain/k", ObjectLockMode="COMPLIANCE",
-                                      ObjectLockRetainUntilDate=later)["VersionId"]}
-same(s3.get_object_retention(**w)["Retention"], {"Mode": "COMPLIANCE", "RetainUntilDate": later})
+                                      ObjectLockRetainUntilDate=until)["VersionId"]}
+same(s3.get_object_retention(**w)["Retention"], {"Mode": "COMPLIANCE", "RetainUntilDate": until})
 refused("AccessDenied", s3.put_object_retention, **w, Retention={}, BypassGovernanceRetention=True)
 done = s3.delete_objects(Bucket="locked", BypassGovernanceRetention=True, Delete={"Objects": [
     {"Key": "k", "VersionId": x["VersionId"]} for x in (w, v)]})
