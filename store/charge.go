@@ -217,12 +217,13 @@ func (db *DB) countRows(ctx context.Context, account string) (bytes int64, err e
 	return bytes, err
 }
 
-// countQuery sums an account's rows in all tables with the column account_id. It leaves out the audit trail, which the
-// account cannot delete; see Tx.trimAudit. Neither engine reads a large value for its octet_length.
+// countQuery sums an account's rows in all tables with the column account_id. It leaves out what the account cannot
+// delete: the audit trail (see Tx.trimAudit), and client tokens, which expire and so are bounded by the daily limit on
+// changes. Neither engine reads a large value for its octet_length.
 func countQuery(ctx context.Context, rx Rx) (string, error) {
 	sums, err := rx.texts(ctx, fmt.Sprintf(`SELECT 'SELECT SUM(%d + ' ||
 			string_agg('COALESCE(octet_length("' || col || '"), 0)', ' + ') || ') AS n FROM "' || tbl || '"'
-		FROM (%s) AS columns WHERE tbl <> 'audit' GROUP BY tbl
+		FROM (%s) AS columns WHERE tbl NOT IN ('audit', 'client_token') GROUP BY tbl
 		HAVING SUM(CASE WHEN col = 'account_id' THEN 1 ELSE 0 END) > 0 ORDER BY tbl`,
 		charge.RowOverhead, rx.c.dialect.byteColumns))
 	if err != nil {

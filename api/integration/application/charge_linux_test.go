@@ -88,6 +88,27 @@ func TestRecordsLeaveSpaceForOthers(t *testing.T) {
 	launch(s.Root).OK()
 }
 
+// SDKs add a client token to each of these calls, whose response the store keeps for two days.
+func TestCleaningUpReturnsTheQuota(t *testing.T) {
+	play(t, func(s *messagingSite) {
+		s.limit(cloud.QuotaStoreMiB, 1)
+		for round := range 4 {
+			s.Root.Query("ec2:CreateLaunchTemplate", "LaunchTemplateName", "large",
+				"LaunchTemplateData.UserData", base64.StdEncoding.EncodeToString(make([]byte, 16_000))).OK()
+			added := 0
+			untilRefused(100, func(n int) *servicetest.Response {
+				added = n
+				return s.Root.Query("ec2:CreateLaunchTemplateVersion", "LaunchTemplateName", "large", "SourceVersion", "1",
+					"LaunchTemplateData.InstanceType", "t3.micro", "ClientToken", rand.Text())
+			}).Fails("ResourceLimitExceeded", "store-mib")
+			if added < 20 {
+				s.t.Fatalf("round %d had room for %d versions", round, added)
+			}
+			s.Root.Query("ec2:DeleteLaunchTemplate", "LaunchTemplateName", "large").OK()
+		}
+	})
+}
+
 func TestRecordLimitInEachService(t *testing.T) {
 	play(t, func(s *messagingSite) {
 		vpc, q := s.Root.Query("ec2:DescribeVpcs").OK().Field("vpcId"), s.queue("old")
