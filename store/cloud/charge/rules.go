@@ -45,7 +45,7 @@ const (
 // cleanUpVerbs begin the names of the actions of class CleanUp.
 var cleanUpVerbs = strings.Fields(`Abort Assume BatchDelete Cancel CompleteLifecycleAction ContinueUpdateRollback
 	Deactivate Delete Deregister Detach Disable Disassociate Get Purge Reject Release Remove Retire Revoke Rollback
-	ScheduleKeyDeletion Stop Suspend Terminate Un`)
+	ScheduleKeyDeletion Stop Suspend Terminate Un UpdateAccessKey`)
 
 // ClassOf returns the class of a tenant's call.
 func ClassOf(c *cloud.Call) Class {
