@@ -61,3 +61,12 @@ func (db *DB) watchDisk(c *sqlite.Conn) {
 				"account delete work; eucad then recovers automatically"}}
 	})
 }
+
+// DiskFull reports whether only deletions and the operator's writes are admitted.
+func (db *DB) DiskFull() bool {
+	if db.write.file == nil {
+		return false
+	}
+	_, err := db.write.file.CheckDisk()
+	return err != nil
+}

@@ -163,3 +163,20 @@ func TestStateDiskFullOfOtherFiles(t *testing.T) {
 		t.Errorf("a restore has brought the account back:\n%s", list)
 	}
 }
+
+func TestOperatorOnAFullDisk(t *testing.T) {
+	tier.Require(t, tier.Long)
+	t.Parallel()
+	c := newCloud(t)
+	c.smallDisk(c.front.dir, 128)
+	image, bob := c.boot().imageForBob(), c.bob
+	bob.launch(image)
+	bob.call("s3", "PUT", "/locked", nil, "X-Amz-Bucket-Object-Lock-Enabled=true")
+	bob.call("s3", "PUT", "/locked/k", nil, "X-Amz-Object-Lock-Legal-Hold=ON",
+		"Content-MD5=1B2M2Y8AsgTpgAmY7PhCfg==")
+	c.fillStateDisk()
+	c.wantError("backup --work-dir "+c.t.TempDir()+" --to "+c.path("backups"), "incomplete", "is full")
+	c.fillStateDisk()
+	c.eucad("account", "lift-locks", "--yes", "bob")
+	c.deleteAccountNow("bob")
+}

@@ -138,6 +138,7 @@ func (s *Store) LiftLocks(ctx context.Context, account, bucket string) error {
 }
 
 func (t *tx) liftLocks(b *Bucket, versions []Version) error {
+	t.removes()
 	for _, v := range versions {
 		if v.Lock == (Lock{}) {
 			continue

@@ -234,14 +234,18 @@ func (b *Backups) checkSnapshotRoom(ctx context.Context) error {
 		return nil
 	}
 	type place struct{ zone, pool string }
-	first := map[place][]string{}
+	first, some := map[place][]string{}, false
 	err := b.DB.Read(ctx, func(rx store.Rx) error {
 		return ec2.EachBackupVolume(ctx, rx, func(v cloud.Volume, hasSnapshot bool) {
+			some = true
 			if at := (place{b.Zones.ClusterOf(v.Zone), v.PoolID}); !hasSnapshot {
 				first[at] = append(first[at], v.ID)
 			}
 		})
 	})
+	if some && b.DB.DiskFull() { // the store's reserve would admit snapshots that then stall
+		return cloud.Faultf("InsufficientVolumeCapacity", "The disk of %s is full. Free some space.", b.Config.Dir)
+	}
 	if err != nil || len(first) == 0 {
 		return err
 	}
