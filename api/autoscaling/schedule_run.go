@@ -15,7 +15,7 @@ import (
 
 func (s *server) scheduleController() service.Controller {
 	return service.Controller{Name: "scheduled actions", On: []store.Kind{asg.KindScheduledAction}, Due: asg.SchedulesDue,
-		Replan: replanSchedules, Suspended: service.Continue, InDoubt: service.Continue,
+		Replan: replanSchedules, Suspended: service.Drop, InDoubt: service.Continue,
 		Step: func(ctx context.Context, group store.Due) error {
 			return s.DB.Write(ctx, func(tx store.Tx) error { return runSchedule(ctx, tx, group.ID) })
 		}}

@@ -26,7 +26,7 @@ const (
 
 func (s *server) controller() service.Controller {
 	return service.Controller{Name: "lifecycle policies", On: []store.Kind{dlm.KindPolicy}, Step: s.advance,
-		Suspended: service.Continue, InDoubt: service.Continue,
+		Suspended: service.Drop, InDoubt: service.Continue,
 		Due: func(ctx context.Context, rx store.Rx) ([]store.Due, error) {
 			return dlm.Due(ctx, rx, rx.Now().Add(maxSetback))
 		}}

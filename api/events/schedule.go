@@ -53,7 +53,7 @@ func saveSchedule(ctx context.Context, tx store.Tx, row events.Schedule) error {
 
 func (s *server) scheduleController() service.Controller {
 	return service.Controller{Name: "event schedules", On: []store.Kind{events.KindSchedule}, Due: events.SchedulesDue,
-		Replan: replanSchedules, Recurs: nextTime, Suspended: service.Continue, InDoubt: service.Wait,
+		Replan: replanSchedules, Recurs: nextTime, Suspended: service.Drop, InDoubt: service.Wait,
 		Step: func(ctx context.Context, rule store.Due) error {
 			return s.DB.Write(ctx, func(tx store.Tx) error { return runSchedule(ctx, tx, rule.ID) })
 		}}

@@ -49,8 +49,12 @@ type Controller struct {
 // A Policy says whether a Controller's items wait. The front end does not start with the zero value.
 type Policy int
 
-// The policies. scripts/check lists each use of Continue with its reason.
+// The policies. scripts/check lists the reason for each use of another than Wait.
 const (
 	Wait Policy = iota + 1
 	Continue
+
+	// Drop is for Suspended, if Step then only plans the item's next time. That does not wait for a hold, after which
+	// the work would be done.
+	Drop
 )

@@ -36,7 +36,7 @@ var plainLoops = map[string]string{
 	"mail password":                "it checks a setting of the cloud",
 }
 
-// continuing says why a controller's items do not wait, by its name and its field with service.Continue.
+// continuing says why a controller's items do not wait, by its name and the field.
 var continuing = map[string]string{
 	"KMS keys InDoubt":                "a rotation harms nothing, and a deletion waits for deletion.Horizon",
 	"certificates Suspended":          "a certificate that expires meanwhile would fail after the resumption",
@@ -111,11 +111,11 @@ func TestControllersWaitOrSayWhyNot(t *testing.T) {
 				continue
 			}
 			if delete(unused, name+" "+field); fields[field] == nil || continuing[name+" "+field] == "" {
-				t.Errorf("%s: set %s of %q to service.Wait, or to Continue with a reason in continuing", place, field, name)
+				t.Errorf("%s: set %s of %q to service.Wait, or add the reason to continuing", place, field, name)
 			}
 		}
 	})
 	for key := range unused {
-		t.Errorf("%s is not service.Continue: remove it from continuing", key)
+		t.Errorf("%s waits, or is gone: remove it from continuing", key)
 	}
 }

@@ -73,6 +73,22 @@ func TestSchedulesWaitForAHold(t *testing.T) {
 	})
 }
 
+func TestSuspensionDropsRunsDuringAHold(t *testing.T) {
+	simulateMishaps(t, func(s *mishapSite) {
+		me := user{s.Root, s.t}
+		queue := me.queue("q")
+		me.call("PutRule", "Name", "r", "ScheduleExpression", "cron(2 0 * * ? *)").OK()
+		me.putTargets("r", target(queue)).OK()
+		s.operator("POST /automation/hold")
+		s.operator("POST /accounts/first/suspend")
+		wait(5 * time.Minute)
+		s.operator("POST /accounts/first/resume")
+		s.operator("POST /automation/release")
+		wait(time.Minute)
+		me.expect(queue)
+	})
+}
+
 // The runs belong to the background, where a hold shows them apart from the call.
 func TestUpdateDocumentOnlyMarksAssociations(t *testing.T) {
 	simulateMishaps(t, func(s *mishapSite) {

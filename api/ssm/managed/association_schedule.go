@@ -68,7 +68,7 @@ func checkSchedule(a *ssm.Association) error {
 
 func (s *Server) associationController() service.Controller {
 	return service.Controller{Name: "associations", On: []store.Kind{ssm.Associations.Kind}, Due: ssm.AssociationsDue,
-		Recurs: recurrence, Suspended: service.Continue, InDoubt: service.Wait,
+		Recurs: recurrence, Suspended: service.Drop, InDoubt: service.Wait,
 		Step: func(ctx context.Context, item store.Due) error {
 			ctx = query.WithAccount(ctx, "ssm", item.Account)
 			return s.DB.Write(ctx, func(tx store.Tx) error { return s.runScheduled(ctx, tx, item.ID) })

@@ -63,18 +63,19 @@ func (c *controller) step(ctx context.Context, item store.Due) (waits bool, err 
 }
 
 func (c *controller) mustWait(ctx context.Context, rx store.Rx, item store.Due) (bool, error) {
-	if c.Suspended == service.Wait {
-		if err := rx.CheckAccountActive(ctx, item.Account); cloud.FaultCode(err) != "" {
-			return true, nil
-		} else if err != nil {
-			return false, err
-		}
-	}
-	if c.InDoubt != service.Wait {
+	err := rx.CheckAccountActive(ctx, item.Account)
+	suspended := cloud.FaultCode(err) != ""
+	switch {
+	case err != nil && !suspended:
+		return false, err
+	case suspended && c.Suspended == service.Wait:
+		return true, nil
+	case c.InDoubt != service.Wait:
 		return false, nil
 	}
 	doubts, err := deletion.ClockOf(ctx, rx, deletion.Scope{})
-	if err != nil || doubts.Stopped(deletion.Hold) != "" {
+	drops := suspended && c.Suspended == service.Drop
+	if err != nil || doubts.Stopped(deletion.Hold) != "" && !drops {
 		return true, err
 	}
 	skipped := !item.At.IsZero() && doubts.Skipped(item.At)
