@@ -51,6 +51,8 @@ func TestScheduleContinuesInAPause(t *testing.T) {
 		me.expect(queue)
 		wait(30 * time.Minute)
 		me.expect(queue, "hourly", "hourly") // the first missed time, and the new one
+		s.operator("POST /automation/hold")
+		s.expectDoctor("also on hold", true)
 	})
 }
 

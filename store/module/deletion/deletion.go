@@ -59,6 +59,10 @@ func (s State) jumped(now time.Time) bool {
 func (s State) String() string {
 	const subject = "expiry, KMS key deletion and garbage collection"
 	switch {
+	case s.Hold != "" && s.distrusts():
+		hold := s.Hold
+		s.Hold = ""
+		return s.String() + "; automation is also on hold: " + hold
 	case s.Rehearsal:
 		return subject + " are off, because a restore into a new directory without --take-over is a rehearsal"
 	case s.Left > 0:
