@@ -172,7 +172,8 @@ func TestRawRowsAreLimited(t *testing.T) {
 			return tx.PutTag(ctx, account, cloud.Tag{ResourceID: "i-1", Key: key, Value: value})
 		},
 		"SQL": func(ctx context.Context, tx Tx, account, key string) error {
-			_, err := tx.InsertNew(ctx, `INSERT INTO client_token VALUES (?, '', ?, '', ?, 0)`, account, key, value)
+			_, err := tx.InsertNew(ctx, `INSERT INTO iam_account_alias (id, account_id, alias, body)
+				VALUES (?1, ?2, ?1, ?3)`, key, account, `"`+value+`"`)
 			return err
 		},
 	} {
