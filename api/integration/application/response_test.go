@@ -183,7 +183,7 @@ func TestPollsOverdrawOnlySoFar(t *testing.T) {
 
 func TestStrangersDownloadsCountApart(t *testing.T) {
 	play(t, func(s *messagingSite) {
-		stranger := &servicetest.Client{Site: s.Site}
+		unsigned := &servicetest.Client{Site: s.Site}
 		for bucket, c := range map[string]*servicetest.Client{"/mine": s.Root, "/theirs": s.Other} {
 			c.REST("s3", "PUT", bucket, "").OK()
 			c.REST("s3", "DELETE", bucket+"?publicAccessBlock=", "").OK()
@@ -192,8 +192,8 @@ func TestStrangersDownloadsCountApart(t *testing.T) {
 			c.REST("s3", "PUT", bucket+"/k", strings.Repeat("x", 200_000)).OK()
 		}
 		s.addUnsent("anonymous/"+s.Root.Account, 64)
-		stranger.REST("s3", "GET", "/mine/k", "").Fails("SlowDown")
-		stranger.REST("s3", "GET", "/theirs/k", "").OK()
+		unsigned.REST("s3", "GET", "/mine/k", "").Fails("SlowDown")
+		unsigned.REST("s3", "GET", "/theirs/k", "").OK()
 		s.Root.REST("s3", "GET", "/mine/k", "").OK()
 	})
 }

@@ -166,10 +166,10 @@ func TestItemsRunOnTime(t *testing.T) {
 }
 
 func TestFailureDelaysOnlyItsItem(t *testing.T) {
-	var mended atomic.Bool
+	var fixed atomic.Bool
 	inSite(t, func(_ context.Context, j *job) error {
 		switch {
-		case mended.Load():
+		case fixed.Load():
 		case j.ID == "a-error":
 			return errors.New("a bad rule")
 		case j.ID == "b-panic":
@@ -190,7 +190,7 @@ func TestFailureDelaysOnlyItsItem(t *testing.T) {
 		s.add(s.alice, time.Hour, "b-panic")
 		s.expect(0, "")
 		s.expectDoctor("b-panic", false)
-		mended.Store(true)
+		fixed.Store(true)
 		s.expect(time.Minute, "a-error")
 		s.expectDoctor("jobs", false)
 	})
