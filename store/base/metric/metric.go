@@ -74,8 +74,17 @@ var (
 	BalancerNodes   = gauge("balancer_nodes", "Nodes of load balancers.", "zone", "state")
 	BalancerTargets = gauge("balancer_targets", "Health check results, one for each node and target.", "state")
 
-	DatabaseBytes = gauge("database_bytes", "Size of the messages or telemetry database.", "database")
-	DatabaseUp    = gauge("database_up", "0 while the messages or telemetry database is full or failing.", "database")
+	DatabaseBytes = gauge("database_bytes", "Size of a database: store, messages or telemetry.", "database")
+	DatabaseUp    = gauge("database_up", "0 while a database is full or failing.", "database")
+
+	StorageUsed = gauge("storage_used_bytes",
+		"Space in use where a pool, the objects, the backups or a database are kept.", "kind", "name")
+	StorageSize = gauge("storage_size_bytes", "The value of eucad_storage_used_bytes at which writes stop.",
+		"kind", "name")
+
+	Findings = gauge("findings", "Findings of eucad status on all hosts, by severity: warning or critical.", "severity")
+
+	NotificationsWaiting = gauge("notifications_waiting", "Findings that the operator could not yet be notified of.")
 
 	LastFullBackup = gauge("last_full_backup_timestamp_seconds",
 		"Unix time at which the last complete full backup began; 0 if there is none, or it is damaged or missing.")
