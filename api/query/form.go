@@ -1,6 +1,7 @@
 package query
 
 import (
+	"net/url"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -38,6 +39,18 @@ func (ps Form) Get(name string) string {
 		}
 	}
 	return ""
+}
+
+// Encode returns the parameters as the body of a request.
+func (ps Form) Encode() []byte {
+	var b []byte
+	for i, p := range ps {
+		if i > 0 {
+			b = append(b, '&')
+		}
+		b = append(append(append(b, url.QueryEscape(p.name)...), '='), url.QueryEscape(p.value)...)
+	}
+	return b
 }
 
 // Without removes the named parameter.

@@ -88,7 +88,7 @@ func list(r *page.Request) (*ui.Page, error) {
 			Actions: []ui.Action{allocate}}}
 	read := func(rows *page.Rows) error {
 		out, err := page.Call[wire.DescribeAddressesOutput](r, "ec2:DescribeAddresses",
-			lookup.Only("allocation-id", rows.IDs))
+			lookup.OnlyP("allocation-id", rows.IDs))
 		addresses := query.Val(out).Addresses
 		names := instanceNames(r, addresses...)
 		for _, a := range addresses {

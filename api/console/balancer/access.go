@@ -147,7 +147,7 @@ func addRules(r *page.Request, done *undo, group, protocol, port string, sources
 // allowTargets lets the load balancer's own security group reach instances. Those that share the group default with
 // it need no rule.
 func allowTargets(r *page.Request, done *undo, lb Summary, own, protocol, port string, ids []string) error {
-	instances, err := lookup.Instances(r, page.Members(page.Params(), "InstanceId", ids))
+	instances, err := lookup.InstancesP(r, page.Members(page.Params(), "InstanceId", ids))
 	if err != nil {
 		return err
 	}

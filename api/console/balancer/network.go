@@ -54,7 +54,7 @@ func setSecurityGroups(r *page.Request) (page.Outcome, error) {
 func subnetsField(r *page.Request, vpc, scheme string) (_ ui.Field, zones map[string]string) {
 	f := ui.Field{Name: "Subnets", Label: "Subnets", Type: ui.Checkboxes, Causes: []string{"subnet"},
 		Help: "Choose one in each zone that has targets. An internet-facing load balancer needs public subnets."}
-	out, err := page.Call[ec2.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", lookup.Filters("vpc-id", vpc))
+	out, err := page.Call[ec2.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", lookup.FiltersP("vpc-id", vpc))
 	if err != nil {
 		return typedIDs(f, err), nil
 	}
@@ -79,7 +79,7 @@ const public, private = ", public", ", private"
 
 // subnetAccess returns a function that says whether a subnet of a VPC is public or private, or "" if that is unknown.
 func subnetAccess(r *page.Request, vpc string) func(subnet string) string {
-	out, _ := page.Call[ec2.DescribeRouteTablesOutput](r, "ec2:DescribeRouteTables", lookup.Filters("vpc-id", vpc))
+	out, _ := page.Call[ec2.DescribeRouteTablesOutput](r, "ec2:DescribeRouteTables", lookup.FiltersP("vpc-id", vpc))
 	access := map[string]string{} // "" stands for the subnets that use the main table
 	for _, t := range query.Val(out).RouteTables {
 		kind := private

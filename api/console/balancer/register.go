@@ -44,9 +44,9 @@ const maxOffered = 500
 
 func instancesField(r *page.Request, vpc string) ui.Field {
 	f := ui.Field{Name: "Targets", Label: "Instances", Type: ui.Checkboxes, Help: "The running instances in " + vpc + "."}
-	params := lookup.Filters("vpc-id", vpc, "instance-state-name", "running")
+	params := lookup.FiltersP("vpc-id", vpc, "instance-state-name", "running")
 	params.Set("MaxResults", fmt.Sprint(maxOffered+1))
-	instances, err := lookup.Instances(r, params)
+	instances, err := lookup.InstancesP(r, params)
 	if err != nil {
 		return typedIDs(f, err)
 	}

@@ -19,7 +19,7 @@ import (
 
 // instances needs only one filter, because the instance check also fails when the system check does.
 func instances(r *page.Request) (found findings, _ error) {
-	in := lookup.Filters("instance-status.status", "impaired")
+	in := lookup.FiltersP("instance-status.status", "impaired")
 	in.Set("MaxResults", enough)
 	out, err := page.Call[wire.DescribeInstanceStatusOutput](r, "ec2:DescribeInstanceStatus", in)
 	if err != nil || len(out.InstanceStatuses) == 0 {
@@ -30,7 +30,7 @@ func instances(r *page.Request) (found findings, _ error) {
 		ids = append(ids, *s.InstanceId)
 	}
 	names := map[string]string{}
-	described, _ := lookup.Instances(r, page.Members(url.Values{}, "InstanceId", ids)) // or the IDs have to do
+	described, _ := lookup.InstancesP(r, page.Members(url.Values{}, "InstanceId", ids)) // or the IDs have to do
 	for _, i := range described {
 		names[*i.InstanceId] = tag.Name(i.Tags)
 	}
@@ -48,7 +48,7 @@ func (s Sources) volumes(r *page.Request) (found findings, _ error) {
 	if s.VolumesHealthy(r.Context()) {
 		return found, nil
 	}
-	in := lookup.Filters("volume-status.status", "impaired")
+	in := lookup.FiltersP("volume-status.status", "impaired")
 	in.Set("MaxResults", enough)
 	out, err := page.Call[wire.DescribeVolumeStatusOutput](r, "ec2:DescribeVolumeStatus", in)
 	for _, v := range query.Val(out).VolumeStatuses {

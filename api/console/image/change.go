@@ -16,14 +16,14 @@ import (
 
 func createForm(r *page.Request) (*ui.Page, error) {
 	p := &ui.Page{Title: "Create image", Parent: parent}
-	params := lookup.Filters("instance-state-name", "running,stopped", "root-device-type", "ebs")
+	params := lookup.FiltersP("instance-state-name", "running,stopped", "root-device-type", "ebs")
 	if id := r.Value("instance"); id != "" {
 		params.Set("InstanceId.1", id)
 		p.Parent = ui.Resource(id)
 	} else {
 		lookup.FirstChoices(params)
 	}
-	instances, err := lookup.Instances(r, params)
+	instances, err := lookup.InstancesP(r, params)
 	if err != nil {
 		return nil, err
 	}

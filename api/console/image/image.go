@@ -52,7 +52,7 @@ func sharedWith(r *page.Request, id string) (accounts []string, err error) {
 }
 
 func get(r *page.Request) (*wire.Image, error) {
-	images, err := lookup.Images(r, page.Params("ImageId.1", r.PathValue("id")))
+	images, err := lookup.ImagesP(r, page.Params("ImageId.1", r.PathValue("id")))
 	if err != nil || len(images) == 0 {
 		return nil, cmp.Or(err, page.ErrNotFound)
 	}
@@ -89,9 +89,9 @@ func (im *Imports) list(r *page.Request) (*ui.Page, error) {
 	t := ui.Table{Label: "Images", Columns: []string{"Image", "State", "Source", "Architecture", "Created", ""},
 		Empty: lookup.NoImages(r)}
 	read := func(rows *page.Rows) error {
-		params := lookup.Only("image-id", rows.IDs)
+		params := lookup.OnlyP("image-id", rows.IDs)
 		params.Set("IncludeDisabled", "true")
-		images, err := lookup.Images(r, params)
+		images, err := lookup.ImagesP(r, params)
 		for _, m := range images {
 			rows.Add(*m.ImageId, ui.Named(*m.ImageId, *m.Name), ui.State(*m.State), ui.Text(source(r, &m)),
 				ui.Text(*m.Architecture), date(m.CreationDate), ui.Buttons(launch(r, &m, "")...))

@@ -98,7 +98,7 @@ func launch(r *page.Request) (page.Outcome, error) {
 	}
 	s.groups = lookup.PostedGroups(r)
 	if s.rootSize > 0 {
-		images, err := lookup.Images(r, page.Params("ImageId.1", s.image))
+		images, err := lookup.ImagesP(r, page.Params("ImageId.1", s.image))
 		if err != nil {
 			return page.Outcome{}, err
 		}

@@ -58,7 +58,7 @@ func changeRole(r *page.Request) (page.Outcome, error) {
 	}
 	out, err := page.Call[wire.DescribeIamInstanceProfileAssociationsOutput](r,
 		"ec2:DescribeIamInstanceProfileAssociations",
-		lookup.Filters("instance-id", *i.InstanceId, "state", "associating,associated"))
+		lookup.FiltersP("instance-id", *i.InstanceId, "state", "associating,associated"))
 	if err != nil {
 		return page.Outcome{}, err
 	} else if len(out.IamInstanceProfileAssociations) == 0 {

@@ -21,7 +21,7 @@ const (
 // rootReplacements returns an instance's replacements of its root volume, oldest first.
 func rootReplacements(r *page.Request, id string) ([]wire.ReplaceRootVolumeTask, error) {
 	out, err := page.Call[wire.DescribeReplaceRootVolumeTasksOutput](r, "ec2:DescribeReplaceRootVolumeTasks",
-		lookup.Filters("instance-id", id))
+		lookup.FiltersP("instance-id", id))
 	tasks := query.Val(out).ReplaceRootVolumeTasks
 	ui.SortFunc(tasks, func(a, b wire.ReplaceRootVolumeTask) int { return strings.Compare(*a.StartTime, *b.StartTime) })
 	return tasks, err
@@ -39,9 +39,9 @@ func lastRollback(r *page.Request, id string) ui.Component {
 // rollbackField offers the snapshots of an instance's root volumes, newest first, and the state at launch.
 func rollbackField(r *page.Request, roots []string) (ui.Field, error) {
 	snapshots, err := lookup.Among(roots, func(ids []string) ([]wire.Snapshot, error) {
-		params := lookup.Only("volume-id", ids)
+		params := lookup.OnlyP("volume-id", ids)
 		params.Set("Owner.1", "self")
-		return lookup.Snapshots(r, params)
+		return lookup.SnapshotsP(r, params)
 	})
 	ui.SortFunc(snapshots, func(a, b wire.Snapshot) int { return b.StartTime.Compare(*a.StartTime) })
 	f := ui.Field{Name: "SnapshotId", Label: "Roll back to", Type: ui.Select, Required: true, Value: r.Value("snapshot"),

@@ -36,7 +36,7 @@ func confirmation(r *page.Request, form ui.Form) (*ui.Page, []wire.Instance, err
 	if err != nil {
 		return nil, nil, err
 	}
-	instances, err := lookup.Instances(r, page.Members(url.Values{}, "InstanceId", ids))
+	instances, err := lookup.InstancesP(r, page.Members(url.Values{}, "InstanceId", ids))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -118,7 +118,7 @@ func reboot(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	instances, err := lookup.Instances(r, page.Members(url.Values{}, "InstanceId", ids))
+	instances, err := lookup.InstancesP(r, page.Members(url.Values{}, "InstanceId", ids))
 	if err != nil {
 		return page.Outcome{}, err
 	}

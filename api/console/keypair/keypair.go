@@ -2,9 +2,6 @@
 package keypair
 
 import (
-	"encoding/base64"
-	"net/url"
-
 	"eucad/api/console/cache"
 	"eucad/api/console/lookup"
 	"eucad/api/console/owner"
@@ -27,12 +24,9 @@ func Register(o page.Router) {
 var parent = ui.Link("Key pairs", "/key-pairs")
 
 func describe(r *page.Request, ids ...string) ([]wire.KeyPairInfo, error) {
-	out, err := page.Call[wire.DescribeKeyPairsOutput](r, "ec2:DescribeKeyPairs",
-		page.Members(url.Values{"IncludePublicKey": {"true"}}, "KeyPairId", ids))
-	if err != nil {
-		return nil, err
-	}
-	return out.KeyPairs, nil
+	out, err := r.Call[wire.DescribeKeyPairsOutput](
+		&wire.DescribeKeyPairsInput{KeyPairIds: ids, IncludePublicKey: new(true)})
+	return out.KeyPairs, err
 }
 
 func list(r *page.Request) (*ui.Page, error) {
@@ -42,10 +36,9 @@ func list(r *page.Request) (*ui.Page, error) {
 		Empty: ui.Empty{Text: "No key pairs yet. Create or import one to log in to new instances over SSH.",
 			Actions: []ui.Action{create}}}
 	read := func(rows *page.Rows) error {
-		out, err := page.Call[wire.DescribeKeyPairsOutput](r, "ec2:DescribeKeyPairs",
-			lookup.Only("key-pair-id", rows.IDs))
-		keys := query.Val(out).KeyPairs
-		for _, k := range keys {
+		out, err := r.Call[wire.DescribeKeyPairsOutput](
+			&wire.DescribeKeyPairsInput{Filters: lookup.Only("key-pair-id", rows.IDs)})
+		for _, k := range out.KeyPairs {
 			id := query.Val(k.KeyPairId)
 			rows.Add(id, ui.Named(id, query.Val(k.KeyName)), ui.Text(query.Val(k.KeyType)),
 				ui.Mono(query.Val(k.KeyFingerprint)), ui.Time(query.Val(k.CreateTime)))
@@ -92,8 +85,7 @@ func createForm(*page.Request) (*ui.Page, error) {
 
 func create(r *page.Request) (page.Outcome, error) {
 	name, format := r.Value("KeyName"), r.Value("KeyFormat")
-	out, err := page.Call[wire.CreateKeyPairOutput](r, "ec2:CreateKeyPair",
-		page.Params("KeyName", name, "KeyType", r.Value("KeyType"), "KeyFormat", format))
+	out, err := r.Call[wire.CreateKeyPairOutput](r.Bind(&wire.CreateKeyPairInput{}, "KeyName", "KeyType", "KeyFormat"))
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -113,8 +105,8 @@ func importForm(*page.Request) (*ui.Page, error) {
 }
 
 func importKey(r *page.Request) (page.Outcome, error) {
-	err := r.Do("ec2:ImportKeyPair", "KeyName", r.Value("KeyName"),
-		"PublicKeyMaterial", base64.StdEncoding.EncodeToString([]byte(r.Text("PublicKeyMaterial"))))
+	err := r.Exec(&wire.ImportKeyPairInput{KeyName: r.Optional("KeyName"),
+		PublicKeyMaterial: []byte(r.Text("PublicKeyMaterial"))})
 	return page.Done(parent.URL, "Imported the key pair %s.", r.Value("KeyName")), err
 }
 
@@ -127,15 +119,16 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	deleted := ui.Notice{Tone: ui.Bad, Title: "This deletes:"}
+	c := ui.Confirmation{Verb: "Delete", What: "key pairs", Parent: parent, Permission: "ec2:DeleteKeyPair",
+		Effect: "Nothing else is deleted. Instances that were launched with a key still accept it."}
 	for _, k := range keys {
-		deleted.Items = append(deleted.Items, ui.Named(query.Val(k.KeyPairId), query.Val(k.KeyName)))
+		c.Items = append(c.Items, ui.Named(query.Val(k.KeyPairId), query.Val(k.KeyName)))
 	}
-	return &ui.Page{Title: "Delete key pairs?", Parent: parent, Body: []ui.Component{deleted},
-		Intro: "Nothing else is deleted. Instances that were launched with a key still accept it.",
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteKeyPair"}}, nil
+	return c.Page(), nil
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
-	return r.Each(parent.URL, "Deleted", func(id string) error { return r.Do("ec2:DeleteKeyPair", "KeyPairId", id) })
+	return r.Each(parent.URL, "Deleted", func(id string) error {
+		return r.Exec(&wire.DeleteKeyPairInput{KeyPairId: &id})
+	})
 }

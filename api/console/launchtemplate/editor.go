@@ -65,7 +65,7 @@ func findImage(r *page.Request, id string) *wire.Image {
 	if !strings.HasPrefix(id, "ami-") {
 		return nil
 	}
-	images, _ := lookup.Images(r, page.Params("ImageId.1", id))
+	images, _ := lookup.ImagesP(r, page.Params("ImageId.1", id))
 	return lookup.FindImage(images, id)
 }
 

@@ -130,8 +130,8 @@ func snapshots(r *page.Request, policy string) ui.Component {
 	t := ui.Table{Label: "Snapshots", Columns: []string{"ID", "Volume", "State", "Started", "Frozen"},
 		Empty: ui.Empty{Text: "No snapshots yet."}}
 	read := func(rows *page.Rows) error {
-		snapshots, err := lookup.Snapshots(r,
-			lookup.Only("snapshot-id", rows.IDs, "tag:aws:dlm:lifecycle-policy-id", policy))
+		snapshots, err := lookup.SnapshotsP(r,
+			lookup.OnlyP("snapshot-id", rows.IDs, "tag:aws:dlm:lifecycle-policy-id", policy))
 		for _, s := range snapshots {
 			var frozen string
 			for _, tag := range s.Tags {

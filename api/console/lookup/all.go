@@ -16,7 +16,7 @@ func AllVpcs(r *page.Request) ([]wire.Vpc, error) {
 	return page.Items(r, page.Collection[wire.Vpc]{Name: "VPCs", Table: "vpc",
 		Key: func(v *wire.Vpc) (id, order string) { return *v.VpcId, "" },
 		List: func(ids []string) ([]wire.Vpc, error) {
-			out, err := page.Call[wire.DescribeVpcsOutput](r, "ec2:DescribeVpcs", Only("vpc-id", ids))
+			out, err := page.Call[wire.DescribeVpcsOutput](r, "ec2:DescribeVpcs", OnlyP("vpc-id", ids))
 			return query.Val(out).Vpcs, err
 		}})
 }
@@ -27,7 +27,7 @@ func AllSubnets(r *page.Request, filter, value string) ([]wire.Subnet, error) {
 	return page.Items(r, page.Collection[wire.Subnet]{Name: "subnets with " + filter + " " + value, Table: "subnet",
 		Key: func(s *wire.Subnet) (id, order string) { return *s.SubnetId, "" },
 		List: func(ids []string) ([]wire.Subnet, error) {
-			out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", Only("subnet-id", ids, filter, value))
+			out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", OnlyP("subnet-id", ids, filter, value))
 			return query.Val(out).Subnets, err
 		}})
 }
@@ -38,7 +38,7 @@ func AllGroups(r *page.Request, vpc string) ([]wire.SecurityGroup, error) {
 		Key: func(g *wire.SecurityGroup) (id, order string) { return *g.GroupId, "" },
 		List: func(ids []string) ([]wire.SecurityGroup, error) {
 			out, err := page.Call[wire.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups",
-				Only("group-id", ids, "vpc-id", vpc))
+				OnlyP("group-id", ids, "vpc-id", vpc))
 			return query.Val(out).SecurityGroups, err
 		}})
 }
@@ -48,7 +48,7 @@ func AllKeyPairs(r *page.Request) ([]wire.KeyPairInfo, error) {
 	return page.Items(r, page.Collection[wire.KeyPairInfo]{Name: "key pairs", Table: "key_pair",
 		Key: func(k *wire.KeyPairInfo) (id, order string) { return *k.KeyPairId, "" },
 		List: func(ids []string) ([]wire.KeyPairInfo, error) {
-			out, err := page.Call[wire.DescribeKeyPairsOutput](r, "ec2:DescribeKeyPairs", Only("key-pair-id", ids))
+			out, err := page.Call[wire.DescribeKeyPairsOutput](r, "ec2:DescribeKeyPairs", OnlyP("key-pair-id", ids))
 			return query.Val(out).KeyPairs, err
 		}})
 }
@@ -57,14 +57,14 @@ func AllKeyPairs(r *page.Request) ([]wire.KeyPairInfo, error) {
 func AllTemplates(r *page.Request) ([]wire.LaunchTemplate, error) {
 	return page.Items(r, page.Collection[wire.LaunchTemplate]{Name: "launch templates", Table: "launch_template",
 		Key:  func(t *wire.LaunchTemplate) (id, order string) { return *t.LaunchTemplateId, "" },
-		List: func([]string) ([]wire.LaunchTemplate, error) { return Templates(r, nil) }})
+		List: func([]string) ([]wire.LaunchTemplate, error) { return TemplatesP(r, nil) }})
 }
 
 func allMachineImages(r *page.Request) ([]wire.Image, error) {
 	return page.Items(r, page.Collection[wire.Image]{Name: "machine images", Table: "image", Shared: true,
 		Key: func(m *wire.Image) (id, order string) { return *m.ImageId, "" },
 		List: func(ids []string) ([]wire.Image, error) {
-			images, err := Images(r, Only("image-id", ids, "image-type", "machine"))
+			images, err := ImagesP(r, OnlyP("image-id", ids, "image-type", "machine"))
 			for _, m := range images {
 				deprecated, _ := time.Parse(time.RFC3339, query.Val(m.DeprecationTime)) // most have none
 				r.ValidUntil(deprecated)

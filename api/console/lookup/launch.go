@@ -29,7 +29,7 @@ func ImageField(r *page.Request, asked string) (ui.Field, []wire.Image, error) {
 	images := slices.Clone(all)
 	f.More = len(all) > MaxChoices
 	if asked != "" && FindImage(images, asked) == nil { // lists leave out deprecated images
-		more, _ := Images(r, page.Params("ImageId.1", asked)) // a failure is reported below
+		more, _ := ImagesP(r, page.Params("ImageId.1", asked)) // a failure is reported below
 		images = append(images, slices.DeleteFunc(more, cannotLaunch)...)
 	}
 	if len(images) == 0 {

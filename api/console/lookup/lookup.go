@@ -3,7 +3,6 @@ package lookup
 
 import (
 	"cmp"
-	"fmt"
 	"net/url"
 	"reflect"
 	"slices"
@@ -15,23 +14,18 @@ import (
 	"eucad/api/ec2/wire"
 )
 
-// Filters returns the parameters for pairs of a filter's name and its comma-separated values. It omits
-// filters without values.
-func Filters(pairs ...string) url.Values {
-	params, n := url.Values{}, 0
+// Filters returns the filters for pairs of a name and its comma-separated values. It omits filters without values.
+func Filters(pairs ...string) (filters []wire.Filter) {
 	for pair := range slices.Chunk(pairs, 2) {
-		if pair[1] == "" {
-			continue
+		if pair[1] != "" {
+			filters = append(filters, wire.Filter{Name: new(pair[0]), Values: strings.Split(pair[1], ",")})
 		}
-		n++
-		params.Set(fmt.Sprintf("Filter.%d.Name", n), pair[0])
-		page.Members(params, fmt.Sprintf("Filter.%d.Value", n), strings.Split(pair[1], ","))
 	}
-	return params
+	return filters
 }
 
 // Only is Filters with one more filter, for the IDs that a page.Listing asks for. Without IDs, it selects all.
-func Only(filter string, ids []string, pairs ...string) url.Values {
+func Only(filter string, ids []string, pairs ...string) []wire.Filter {
 	return Filters(append([]string{filter, strings.Join(ids, ",")}, pairs...)...)
 }
 
@@ -57,49 +51,36 @@ func Among[T any](ids []string, read func(ids []string) ([]T, error)) (all []T, 
 }
 
 // Volumes calls DescribeVolumes. Like the other Describe actions here, it returns all matches on one page
-// unless MaxResults is set, and fails if a resource that params name by ID is missing.
-func Volumes(r *page.Request, params url.Values) ([]wire.Volume, error) {
-	out, err := page.Call[wire.DescribeVolumesOutput](r, "ec2:DescribeVolumes", params)
-	if err != nil {
-		return nil, err
-	}
-	return out.Volumes, nil
+// unless MaxResults is set, and fails if a resource that in names by ID is missing.
+func Volumes(r *page.Request, in wire.DescribeVolumesInput) ([]wire.Volume, error) {
+	out, err := r.Call[wire.DescribeVolumesOutput](&in)
+	return out.Volumes, err
 }
 
 // Snapshots calls DescribeSnapshots.
-func Snapshots(r *page.Request, params url.Values) ([]wire.Snapshot, error) {
-	out, err := page.Call[wire.DescribeSnapshotsOutput](r, "ec2:DescribeSnapshots", params)
-	if err != nil {
-		return nil, err
-	}
-	return out.Snapshots, nil
+func Snapshots(r *page.Request, in wire.DescribeSnapshotsInput) ([]wire.Snapshot, error) {
+	out, err := r.Call[wire.DescribeSnapshotsOutput](&in)
+	return out.Snapshots, err
 }
 
 // Images calls DescribeImages.
-func Images(r *page.Request, params url.Values) ([]wire.Image, error) {
-	out, err := page.Call[wire.DescribeImagesOutput](r, "ec2:DescribeImages", params)
-	if err != nil {
-		return nil, err
-	}
-	return out.Images, nil
+func Images(r *page.Request, in wire.DescribeImagesInput) ([]wire.Image, error) {
+	out, err := r.Call[wire.DescribeImagesOutput](&in)
+	return out.Images, err
 }
 
 // Instances calls DescribeInstances.
-func Instances(r *page.Request, params url.Values) ([]wire.Instance, error) {
-	out, err := page.Call[wire.DescribeInstancesOutput](r, "ec2:DescribeInstances", params)
-	if err != nil {
-		return nil, err
-	}
-	var instances []wire.Instance
+func Instances(r *page.Request, in wire.DescribeInstancesInput) (instances []wire.Instance, _ error) {
+	out, err := r.Call[wire.DescribeInstancesOutput](&in)
 	for _, reservation := range out.Reservations {
 		instances = append(instances, reservation.Instances...)
 	}
-	return instances, nil
+	return instances, err
 }
 
 // Instance returns one instance.
 func Instance(r *page.Request, id string) (*wire.Instance, error) {
-	instances, err := Instances(r, url.Values{"InstanceId.1": {id}})
+	instances, err := InstancesP(r, url.Values{"InstanceId.1": {id}})
 	if err != nil || len(instances) == 0 {
 		return nil, cmp.Or(err, page.ErrNotFound)
 	}
@@ -117,7 +98,7 @@ func Link(r *page.Request, id string) ui.Value {
 		err = r.Do("ec2:DescribeSnapshots", "SnapshotId.1", id)
 	case "ami":
 		var images []wire.Image // a deregistered image can be missing without an error
-		if images, err = Images(r, page.Params("ImageId.1", id)); len(images) == 0 {
+		if images, err = ImagesP(r, page.Params("ImageId.1", id)); len(images) == 0 {
 			return ui.Mono(id)
 		}
 	case "i":

@@ -2,7 +2,6 @@ package lookup
 
 import (
 	"cmp"
-	"net/url"
 	"strconv"
 
 	"eucad/api/console/page"
@@ -12,9 +11,8 @@ import (
 )
 
 // Templates calls DescribeLaunchTemplates.
-func Templates(r *page.Request, params url.Values) ([]wire.LaunchTemplate, error) {
-	out, err := page.Call[wire.DescribeLaunchTemplatesOutput](r, "ec2:DescribeLaunchTemplates", params)
-	return query.Val(out).LaunchTemplates, err
+func Templates(r *page.Request, in wire.DescribeLaunchTemplatesInput) ([]wire.LaunchTemplate, error) {
+	return r.All(&in, func(out *wire.DescribeLaunchTemplatesOutput) []wire.LaunchTemplate { return out.LaunchTemplates })
 }
 
 // TemplateVersion returns a version of a launch template: a number, $Latest or $Default.

@@ -25,7 +25,7 @@ func RootVolume(i *wire.Instance) string {
 
 // SourceVolume returns the volume of a snapshot, or nil if it is gone or the user may not see it.
 func SourceVolume(r *page.Request, s *wire.Snapshot) *wire.Volume {
-	volumes, err := Volumes(r, url.Values{"VolumeId.1": {*s.VolumeId}})
+	volumes, err := VolumesP(r, url.Values{"VolumeId.1": {*s.VolumeId}})
 	if err != nil || len(volumes) == 0 {
 		return nil
 	}
@@ -43,7 +43,7 @@ func InstanceNames(r *page.Request, ids ...string) Names {
 	}
 	tags, _ := Among(ids, func(ids []string) ([]wire.TagDescription, error) { // IDs are enough to work with
 		out, err := page.Call[wire.DescribeTagsOutput](r, "ec2:DescribeTags",
-			Only("resource-id", ids, "resource-type", "instance", "key", "Name"))
+			OnlyP("resource-id", ids, "resource-type", "instance", "key", "Name"))
 		return query.Val(out).Tags, err
 	})
 	for _, t := range tags {

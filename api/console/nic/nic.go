@@ -50,7 +50,7 @@ func (names Names) Owner(n *wire.NetworkInterface) ui.Value {
 func Section(r *page.Request, filter, value string, empty ui.Empty) ui.Section {
 	const title = "Used by"
 	read := func(rows *page.Rows) error {
-		interfaces, err := Describe(r, lookup.Only(idFilter, rows.IDs, filter, value))
+		interfaces, err := Describe(r, lookup.OnlyP(idFilter, rows.IDs, filter, value))
 		names := InstanceNames(r, interfaces)
 		for i := range interfaces {
 			n := &interfaces[i]
@@ -74,7 +74,7 @@ const maxOwners = 10
 
 // Owners returns what the first few interfaces of a Section belong to, and how many more there are.
 func Owners(r *page.Request, filter, value string) (owners []ui.Value, _ error) {
-	params := lookup.Filters(filter, value)
+	params := lookup.FiltersP(filter, value)
 	params.Set("MaxResults", strconv.Itoa(maxOwners+1))
 	interfaces, err := Describe(r, params)
 	names := InstanceNames(r, interfaces)
@@ -86,7 +86,7 @@ func Owners(r *page.Request, filter, value string) (owners []ui.Value, _ error) 
 	}
 	all, err := page.Indexed(r, "interfaces with "+filter+" "+value, cache.Watch{Rows: "interface"},
 		func(ids []string) (entries []cache.Entry[struct{}], _ error) {
-			interfaces, err := Describe(r, lookup.Only(idFilter, ids, filter, value))
+			interfaces, err := Describe(r, lookup.OnlyP(idFilter, ids, filter, value))
 			for _, n := range interfaces {
 				entries = append(entries, cache.Entry[struct{}]{ID: *n.NetworkInterfaceId})
 			}

@@ -43,7 +43,8 @@ func Partly(url, text string, err error) Outcome {
 type Submitter func(*Request) (Outcome, error)
 
 // Form registers a page that has a Form. If submit fails, the page is built again and shows
-// what the user entered, with the error beside the field that caused it.
+// what the user entered, with the error beside the field that caused it. A form that edits a resource keeps the
+// changes that others have made since it was shown; see ui.Form.Edits.
 func (o Router) Form(path string, build Builder, submit Submitter) {
 	show := func(r *Request, failure error) error {
 		p, err := build(r)
@@ -58,6 +59,7 @@ func (o Router) Form(path string, build Builder, submit Submitter) {
 			return r.Render(http.StatusOK, p)
 		}
 		blame(p.Form, failure)
+		p.Form.Kept = keptBy(failure)
 		return r.Render(http.StatusUnprocessableEntity, p)
 	}
 	o.Handle("GET "+path, func(_ http.ResponseWriter, r *Request) error { return show(r, nil) })
@@ -68,7 +70,7 @@ func (o Router) Form(path string, build Builder, submit Submitter) {
 		if r.partial() { // a field of a Dynamic form has changed
 			return show(r, nil)
 		}
-		outcome, err := submit(r)
+		outcome, err := r.submit(build, submit)
 		if err != nil {
 			return show(r, err)
 		}
@@ -82,7 +84,7 @@ func (o Router) Action(path string, submit Submitter) {
 		if err := r.parseForm(); err != nil {
 			return err
 		}
-		outcome, err := submit(r)
+		outcome, err := r.run(submit)
 		if err != nil {
 			outcome = Outcome{URL: r.Back(), Message: new(ui.Failed(err))}
 		}
@@ -157,6 +159,9 @@ func (r *Request) fill(f *ui.Form) {
 		return
 	}
 	f.Token, f.Disabled = rand.Text(), r.refusal(f.Permission)
+	if f.Edits() {
+		f.Shown = cmp.Or(r.PostForm.Get(shownInput), digestsOf(f))
+	}
 	for i := range f.Fields {
 		field := &f.Fields[i]
 		values, posted := r.PostForm[field.Name]

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"eucad/api/authz"
@@ -51,6 +52,7 @@ type Mux struct {
 	routes   http.ServeMux
 	messages messages
 	updates  updates
+	editors  sync.Map // account → *sync.Mutex; see Request.submit
 }
 
 // A Request is a request for a page. Its Session is nil on the routes that Public returns.
@@ -67,6 +69,8 @@ type Request struct {
 	failures   int32     // see noteError; not an atomic.Int32, because pages copy a Request
 	validUntil time.Time // see ValidUntil
 	clockBound *bool     // see readsClock
+
+	submission *submission // nil unless a Submitter is running
 }
 
 // A Builder returns the page for a request. It changes nothing.

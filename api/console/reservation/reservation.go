@@ -140,7 +140,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 }
 
 func instances(r *page.Request, c *wire.CapacityReservation) ui.Section {
-	found, err := lookup.Instances(r, lookup.Filters("capacity-reservation-id", *c.CapacityReservationId))
+	found, err := lookup.InstancesP(r, lookup.FiltersP("capacity-reservation-id", *c.CapacityReservationId))
 	if err != nil {
 		return ui.Box("Instances", ui.Failed(err))
 	}

@@ -103,7 +103,7 @@ func (h *Health) checkTemplate(id, version string) {
 	}
 	data := query.Val(query.Val(v).LaunchTemplateData)
 	if image := query.Val(data.ImageId); strings.HasPrefix(image, "ami-") { // and not a parameter's name
-		images, err := lookup.Images(h.r, page.Params("ImageId.1", image))
+		images, err := lookup.ImagesP(h.r, page.Params("ImageId.1", image))
 		if h.missing(err) || err == nil && len(images) == 0 {
 			h.cannotLaunch("Its image " + image + " is no longer available.")
 		}
@@ -237,7 +237,7 @@ func (h *Health) readInstances(members []wire.Instance) map[string]*ec2.Instance
 	}
 	found := map[string]*ec2.Instance{}
 	if ids != nil {
-		all, _ := lookup.Instances(h.r, lookup.Filters("instance-id", strings.Join(ids, ",")))
+		all, _ := lookup.InstancesP(h.r, lookup.FiltersP("instance-id", strings.Join(ids, ",")))
 		for n := range all {
 			found[*all[n].InstanceId] = &all[n]
 		}

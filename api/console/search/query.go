@@ -43,7 +43,7 @@ func (l listing) source(kind string, shared bool) Source {
 
 func (l listing) list(r *page.Request, ids []string) ([]Resource, error) {
 	return paginate(func(marker string) (found []Resource, next string, err error) {
-		params := lookup.Only(l.filter, ids)
+		params := lookup.OnlyP(l.filter, ids)
 		maps.Copy(params, page.Params(append([]string{"Marker", marker}, l.params...)...))
 		out, err := r.Query(l.action, params)
 		if err != nil {

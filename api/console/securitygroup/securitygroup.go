@@ -66,7 +66,7 @@ func load(r *page.Request, id string) (*group, error) {
 func neighbors(r *page.Request, vpc string) (cache.Index[neighbor], error) {
 	return page.Indexed(r, "names of the groups in "+vpc, cache.Watch{Rows: "security_group"},
 		func(ids []string) (entries []cache.Entry[neighbor], _ error) {
-			groups, err := describe(r, lookup.Only("group-id", ids, "vpc-id", vpc))
+			groups, err := describe(r, lookup.OnlyP("group-id", ids, "vpc-id", vpc))
 			for _, g := range groups {
 				e := cache.Entry[neighbor]{ID: *g.GroupId, Value: neighbor{name: query.Val(g.GroupName)}}
 				for _, p := range slices.Concat(g.IpPermissions, g.IpPermissionsEgress) {
@@ -103,7 +103,7 @@ func list(r *page.Request) (*ui.Page, error) {
 		Empty: ui.Empty{Text: "No security groups yet. Create a VPC first; each one comes with a default group.",
 			Actions: []ui.Action{r.Action("Create VPC", "/vpcs/create", "ec2:CreateVpc")}}}
 	read := func(rows *page.Rows) error {
-		groups, err := describe(r, lookup.Only("group-id", rows.IDs))
+		groups, err := describe(r, lookup.OnlyP("group-id", rows.IDs))
 		for _, g := range groups {
 			rows.Add(query.Val(g.GroupId), link(&g), ui.Text(query.Val(g.Description)), summary(g.IpPermissions),
 				ui.Resource(query.Val(g.VpcId)))

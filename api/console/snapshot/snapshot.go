@@ -89,15 +89,15 @@ func list(r *page.Request) (*ui.Page, error) {
 }
 
 func readRows(r *page.Request, rows *page.Rows) error {
-	params := lookup.Only("snapshot-id", rows.IDs)
+	params := lookup.OnlyP("snapshot-id", rows.IDs)
 	params.Set("Owner.1", "self")
-	snapshots, err := lookup.Snapshots(r, params)
+	snapshots, err := lookup.SnapshotsP(r, params)
 	var sources []string
 	for _, s := range snapshots {
 		sources = append(sources, *s.VolumeId)
 	}
 	volumes, _ := lookup.Among(sources, func(ids []string) ([]wire.Volume, error) { // or the list has only their IDs
-		return lookup.Volumes(r, lookup.Only("volume-id", ids))
+		return lookup.VolumesP(r, lookup.OnlyP("volume-id", ids))
 	})
 	byID, names := map[string]*wire.Volume{}, lookup.InstanceNames(r, lookup.AttachedTo(volumes...)...)
 	for i, v := range volumes {
@@ -117,7 +117,7 @@ func readRows(r *page.Request, rows *page.Rows) error {
 
 func detail(r *page.Request) (*ui.Page, error) {
 	id := r.PathValue("id")
-	found, err := lookup.Snapshots(r, page.Params("SnapshotId.1", id))
+	found, err := lookup.SnapshotsP(r, page.Params("SnapshotId.1", id))
 	if err != nil || len(found) == 0 {
 		return nil, cmp.Or(err, page.ErrNotFound)
 	}
@@ -161,7 +161,7 @@ func createForm(r *page.Request) (*ui.Page, error) {
 	if id == "" {
 		lookup.FirstChoices(params)
 	}
-	volumes, err := lookup.Volumes(r, params)
+	volumes, err := lookup.VolumesP(r, params)
 	if err != nil {
 		return nil, err
 	}
@@ -205,7 +205,7 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	snapshots, err := lookup.Snapshots(r, page.Members(url.Values{}, "SnapshotId", ids))
+	snapshots, err := lookup.SnapshotsP(r, page.Members(url.Values{}, "SnapshotId", ids))
 	if err != nil {
 		return nil, err
 	}
@@ -220,10 +220,10 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 
 // users says which images keep these snapshots from being deleted.
 func users(r *page.Request, ids []string) ui.Component {
-	params := lookup.Filters("block-device-mapping.snapshot-id", strings.Join(ids, ","))
+	params := lookup.FiltersP("block-device-mapping.snapshot-id", strings.Join(ids, ","))
 	params.Set("Owner.1", "self")
 	params.Set("IncludeDisabled", "true")
-	images, err := lookup.Images(r, params)
+	images, err := lookup.ImagesP(r, params)
 	switch {
 	case err != nil:
 		return ui.Failed(err)

@@ -100,7 +100,7 @@ func cancelForm(r *page.Request) (*ui.Page, error) {
 	}
 	body := []ui.Component{cancelled}
 	if stopped != nil {
-		instances, err := lookup.Instances(r, page.Members(url.Values{}, "InstanceId", stopped))
+		instances, err := lookup.InstancesP(r, page.Members(url.Values{}, "InstanceId", stopped))
 		if body = append(body, lookup.Termination(instances)...); err != nil {
 			body = append(body, ui.Failed(err))
 		}

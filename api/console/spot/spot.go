@@ -53,7 +53,7 @@ func list(r *page.Request) (*ui.Page, error) {
 			"interrupted with two minutes of notice.", Actions: []ui.Action{create}}}
 	read := func(rows *page.Rows) error {
 		out, err := page.Call[wire.DescribeSpotInstanceRequestsOutput](r, "ec2:DescribeSpotInstanceRequests",
-			lookup.Only("spot-instance-request-id", rows.IDs))
+			lookup.OnlyP("spot-instance-request-id", rows.IDs))
 		requests := query.Val(out).SpotInstanceRequests
 		for _, s := range requests {
 			instance := ui.Mono(query.Val(s.InstanceId))

@@ -21,7 +21,7 @@ const maxChoices = lookup.MaxChoices
 // choices returns the values of an AWS-specific parameter type. It returns none for another type.
 func choices(r *page.Request, kind string) (options []ui.Option, err error) {
 	offer := func(value, label string) { options = append(options, ui.Option{Value: value, Label: label}) }
-	limited := func(filters ...string) url.Values { return lookup.FirstChoices(lookup.Filters(filters...)) }
+	limited := func(filters ...string) url.Values { return lookup.FirstChoices(lookup.FiltersP(filters...)) }
 	var f ui.Field
 	switch kind {
 	case "AWS::EC2::AvailabilityZone::Name":
@@ -45,13 +45,13 @@ func choices(r *page.Request, kind string) (options []ui.Option, err error) {
 		}
 		return options, err
 	case "AWS::EC2::Instance::Id":
-		all, err := lookup.Instances(r, limited("instance-state-name", "pending,running,stopping,stopped"))
+		all, err := lookup.InstancesP(r, limited("instance-state-name", "pending,running,stopping,stopped"))
 		for _, i := range all {
 			offer(*i.InstanceId, tag.Label(*i.InstanceId, i.Tags))
 		}
 		return options, err
 	case "AWS::EC2::Volume::Id":
-		all, err := lookup.Volumes(r, limited())
+		all, err := lookup.VolumesP(r, limited())
 		for _, v := range all {
 			offer(*v.VolumeId, tag.Label(*v.VolumeId, v.Tags)+" in "+*v.AvailabilityZone)
 		}

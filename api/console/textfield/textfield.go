@@ -9,9 +9,6 @@ import (
 	"eucad/api/console/ui"
 )
 
-// asParsed makes the changes that an HTML parser makes to text.
-var asParsed = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\x00", "\uFFFD")
-
 // With returns f with stored as its value, as a text area if stored has line breaks.
 func With(f ui.Field, stored string) ui.Field {
 	if f.Value = stored; strings.ContainsAny(stored, "\r\n") {
@@ -22,7 +19,7 @@ func With(f ui.Field, stored string) ui.Field {
 
 // Unchanged reports whether the user has posted a field of With as it was shown.
 func Unchanged(r *page.Request, name, stored string) bool {
-	return r.Text(name) == asParsed.Replace(stored)
+	return r.Text(name) == page.AsParsed(stored)
 }
 
 // Value returns stored if the field is Unchanged, and otherwise the input without blanks at its ends.

@@ -19,11 +19,19 @@ type Form struct {
 	// Dynamic forms are rendered again whenever a field changes, so that other parts can depend on it.
 	Dynamic bool
 
+	Edit bool // see Edits
+
 	// Set by package page:
 	Error    *Notice
+	Kept     *Notice // what a failed submission has changed all the same
 	Disabled string
 	Token    string
+	Shown    string // digests of the values that the fields had when the form was first shown
 }
+
+// Edits reports whether the fields show a resource's current values, as those of every form with a Save button do.
+// Such a form saves only the fields that the user has changed, and refuses to overwrite another user's change.
+func (f *Form) Edits() bool { return f.Edit || f.Submit == "Save" }
 
 // A Filter is a form that changes nothing: it loads Path with its fields in the query, which can be bookmarked.
 type Filter struct {
@@ -43,6 +51,9 @@ type Field struct {
 
 	Value  string   // the default; "true" checks a Checkbox
 	Values []string // the default of Checkboxes
+
+	// Version changes whenever the stored value does. A form that Edits needs it for a value that it does not show.
+	Version string
 
 	Options      []Option // of Select, Radios and Checkboxes; suggestions for a line of text
 	More         bool     // a Select or Checkboxes has too many choices to list, so it also takes typed ones

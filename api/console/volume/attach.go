@@ -69,18 +69,18 @@ func candidates(r *page.Request) (instances []wire.Instance, more bool, v *wire.
 		}
 		filters = append(filters, "availability-zone", *v.AvailabilityZone)
 	}
-	params := lookup.Filters(filters...)
+	params := lookup.FiltersP(filters...)
 	if id := r.Value("instance"); id != "" {
 		params.Set("InstanceId.1", id)
 	} else {
 		lookup.FirstChoices(params)
 	}
-	instances, err = lookup.Instances(r, params)
+	instances, err = lookup.InstancesP(r, params)
 	more = len(instances) > lookup.MaxChoices
 	typed := r.Value("InstanceId")
 	if more && cloud.CheckID("i", typed) == nil &&
 		!slices.ContainsFunc(instances, func(i wire.Instance) bool { return *i.InstanceId == typed }) {
-		others, _ := lookup.Instances(r, lookup.Only("instance-id", []string{typed}, filters...)) // attach says why not
+		others, _ := lookup.InstancesP(r, lookup.OnlyP("instance-id", []string{typed}, filters...)) // attach says why not
 		instances = append(instances, others...)
 	}
 	return slices.DeleteFunc(instances, func(i wire.Instance) bool { return v != nil && !fits(v, &i) }), more, v, err
@@ -163,7 +163,7 @@ func volumeFields(r *page.Request, i *wire.Instance, v *wire.Volume) ([]ui.Field
 func freeVolumes(r *page.Request, zone string) (cache.Index[ui.Option], error) {
 	return page.Indexed(r, "free volumes in "+zone, cache.Watch{Rows: "volume"},
 		func(ids []string) (free []cache.Entry[ui.Option], _ error) {
-			volumes, err := lookup.Volumes(r, lookup.Only("volume-id", ids, "availability-zone", zone))
+			volumes, err := lookup.VolumesP(r, lookup.OnlyP("volume-id", ids, "availability-zone", zone))
 			for _, v := range volumes {
 				if isFree(&v) {
 					free = append(free,

@@ -25,7 +25,7 @@ func createForm(r *page.Request) (*ui.Page, error) {
 	zone := ui.Field{Name: "AvailabilityZone", Label: "Zone", Required: true,
 		Help: "Only instances in this zone can use the volume."}
 	if id := r.Value("snapshot"); id != "" {
-		found, err := lookup.Snapshots(r, page.Params("SnapshotId.1", id))
+		found, err := lookup.SnapshotsP(r, page.Params("SnapshotId.1", id))
 		if err != nil || len(found) == 0 {
 			return nil, cmp.Or(err, page.ErrNotFound)
 		}
@@ -92,7 +92,7 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	volumes, err := lookup.Volumes(r, page.Members(url.Values{}, "VolumeId", ids))
+	volumes, err := lookup.VolumesP(r, page.Members(url.Values{}, "VolumeId", ids))
 	if err != nil {
 		return nil, err
 	}

@@ -30,7 +30,7 @@ func Register(o page.Router) {
 var parent = ui.Link("Volumes", "/volumes")
 
 func get(r *page.Request, id string) (*wire.Volume, error) {
-	volumes, err := lookup.Volumes(r, url.Values{"VolumeId.1": {id}})
+	volumes, err := lookup.VolumesP(r, url.Values{"VolumeId.1": {id}})
 	if err != nil || len(volumes) == 0 {
 		return nil, cmp.Or(err, page.ErrNotFound)
 	}
@@ -66,7 +66,7 @@ func list(r *page.Request) (*ui.Page, error) {
 }
 
 func readRows(r *page.Request, rows *page.Rows) error {
-	volumes, err := lookup.Volumes(r, lookup.Only("volume-id", rows.IDs))
+	volumes, err := lookup.VolumesP(r, lookup.OnlyP("volume-id", rows.IDs))
 	names := lookup.InstanceNames(r, lookup.AttachedTo(volumes...)...)
 	for _, v := range volumes {
 		var instances []ui.Value
@@ -135,7 +135,7 @@ func attachments(r *page.Request, v *wire.Volume) ui.Section {
 }
 
 func snapshots(r *page.Request, id string) ui.Section {
-	found, err := lookup.Snapshots(r, lookup.Filters("volume-id", id))
+	found, err := lookup.SnapshotsP(r, lookup.FiltersP("volume-id", id))
 	if err != nil {
 		return ui.Box("Snapshots", ui.Failed(err))
 	}

@@ -109,7 +109,7 @@ func (n *network) planDeletion(r *page.Request) (*deletion, error) {
 	for _, t := range n.tables {
 		d.add("Route table", t.id, tag.Name(t.Tags), unless(t.main, "ec2:DeleteRouteTable"), "RouteTableId")
 	}
-	acls, err := page.Call[wire.DescribeNetworkAclsOutput](r, "ec2:DescribeNetworkAcls", lookup.Filters("vpc-id", n.id))
+	acls, err := page.Call[wire.DescribeNetworkAclsOutput](r, "ec2:DescribeNetworkAcls", lookup.FiltersP("vpc-id", n.id))
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +147,7 @@ func (n *network) planGateways(d *deletion) {
 // planGroups first revokes the rules that name other groups, because such a group cannot be deleted.
 func (n *network) planGroups(r *page.Request, d *deletion) error {
 	groups, err := page.Call[wire.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups",
-		lookup.Filters("vpc-id", n.id))
+		lookup.FiltersP("vpc-id", n.id))
 	if err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func (n *network) planGroups(r *page.Request, d *deletion) error {
 	if len(groups.SecurityGroups) > 1 {
 		rules, err := lookup.Among(slices.Collect(maps.Keys(inVPC)), func(ids []string) ([]wire.SecurityGroupRule, error) {
 			out, err := page.Call[wire.DescribeSecurityGroupRulesOutput](r, "ec2:DescribeSecurityGroupRules",
-				lookup.Only("group-id", ids))
+				lookup.OnlyP("group-id", ids))
 			return query.Val(out).SecurityGroupRules, err
 		})
 		if err != nil {

@@ -66,7 +66,7 @@ func (n *network) readGateways(r *page.Request) {
 
 func (n *network) readInternetGateway(r *page.Request) error {
 	out, err := page.Call[wire.DescribeInternetGatewaysOutput](r, "ec2:DescribeInternetGateways",
-		lookup.Filters("attachment.vpc-id", n.id))
+		lookup.FiltersP("attachment.vpc-id", n.id))
 	for _, g := range query.Val(out).InternetGateways {
 		n.gateways = append(n.gateways, gateway{id: query.Val(g.InternetGatewayId), state: "attached", tags: g.Tags,
 			leadsTo: "The internet, in both directions"})
@@ -93,7 +93,7 @@ func (n *network) readEgressGateways(r *page.Request) error {
 }
 
 func (n *network) readNATGateways(r *page.Request) error {
-	out, err := page.Call[wire.DescribeNatGatewaysOutput](r, "ec2:DescribeNatGateways", lookup.Filters("vpc-id", n.id))
+	out, err := page.Call[wire.DescribeNatGatewaysOutput](r, "ec2:DescribeNatGateways", lookup.FiltersP("vpc-id", n.id))
 	for _, w := range query.Val(out).NatGateways {
 		g := gateway{id: query.Val(w.NatGatewayId), state: query.Val(w.State), tags: w.Tags,
 			leadsTo: "Private networks, outbound only", location: []string{query.Val(w.SubnetId)}}
@@ -110,7 +110,7 @@ func (n *network) readNATGateways(r *page.Request) error {
 
 func (n *network) readEndpoints(r *page.Request) error {
 	out, err := page.Call[wire.DescribeVpcEndpointsOutput](r, "ec2:DescribeVpcEndpoints",
-		lookup.Filters("vpc-id", n.id))
+		lookup.FiltersP("vpc-id", n.id))
 	for _, e := range query.Val(out).VpcEndpoints {
 		n.gateways = append(n.gateways, gateway{id: query.Val(e.VpcEndpointId), state: query.Val(e.State), tags: e.Tags,
 			leadsTo: query.Val(e.ServiceName), location: e.SubnetIds, unrouted: query.Val(e.VpcEndpointType) != "Gateway"})
@@ -122,7 +122,7 @@ func (n *network) readPeerings(r *page.Request) error {
 	var all []wire.VpcPeeringConnection
 	for _, side := range []string{"requester", "accepter"} {
 		out, err := page.Call[wire.DescribeVpcPeeringConnectionsOutput](r, "ec2:DescribeVpcPeeringConnections",
-			lookup.Filters(side+"-vpc-info.vpc-id", n.id))
+			lookup.FiltersP(side+"-vpc-info.vpc-id", n.id))
 		if err != nil {
 			return err
 		}

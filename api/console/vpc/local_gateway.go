@@ -27,7 +27,7 @@ func (n *network) readLocalGateways(r *page.Request) error {
 		return err
 	}
 	out, err := page.Call[wire.DescribeLocalGatewayRouteTableVpcAssociationsOutput](r,
-		"ec2:DescribeLocalGatewayRouteTableVpcAssociations", lookup.Filters("vpc-id", n.id))
+		"ec2:DescribeLocalGatewayRouteTableVpcAssociations", lookup.FiltersP("vpc-id", n.id))
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (n *network) readLocalGateways(r *page.Request) error {
 
 // siteRanges returns where a local gateway leads, as far as the user may know.
 func siteRanges(r *page.Request, table string) (all []string) {
-	params := lookup.Filters("type", "static")
+	params := lookup.FiltersP("type", "static")
 	params.Set("LocalGatewayRouteTableId", table)
 	out, err := page.Call[wire.SearchLocalGatewayRoutesOutput](r, "ec2:SearchLocalGatewayRoutes", params)
 	if err != nil {

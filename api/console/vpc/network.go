@@ -59,7 +59,7 @@ func (n *network) readParts(r *page.Request) {
 }
 
 func (n *network) readTables(r *page.Request) error {
-	out, err := page.Call[wire.DescribeRouteTablesOutput](r, "ec2:DescribeRouteTables", lookup.Filters("vpc-id", n.id))
+	out, err := page.Call[wire.DescribeRouteTablesOutput](r, "ec2:DescribeRouteTables", lookup.FiltersP("vpc-id", n.id))
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (t *table) order() string {
 }
 
 func (n *network) readSubnets(r *page.Request) error {
-	out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", lookup.Filters("vpc-id", n.id))
+	out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", lookup.FiltersP("vpc-id", n.id))
 	if err != nil {
 		return err
 	}

@@ -115,7 +115,7 @@ func checkNetwork(r *page.Request) error {
 		return page.Invalid("SubnetId", "Choose at least one subnet.")
 	}
 	subnets, _ := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets",
-		lookup.Filters("subnet-id", strings.Join(ids, ",")))
+		lookup.FiltersP("subnet-id", strings.Join(ids, ",")))
 	zones := map[string]bool{}
 	for _, s := range query.Val(subnets).Subnets {
 		if *s.VpcId != vpc || zones[*s.AvailabilityZone] {
@@ -124,7 +124,7 @@ func checkNetwork(r *page.Request) error {
 		zones[*s.AvailabilityZone] = true
 	}
 	gateways, err := page.Call[wire.DescribeInternetGatewaysOutput](r, "ec2:DescribeInternetGateways",
-		lookup.Filters("attachment.vpc-id", vpc))
+		lookup.FiltersP("attachment.vpc-id", vpc))
 	if err == nil && len(gateways.InternetGateways) == 0 && r.Value("Scheme") != "internal" {
 		return page.Invalid("Scheme", "The VPC has no internet gateway. Attach one, or make the service internal.")
 	}
