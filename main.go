@@ -19,7 +19,7 @@ import (
 // extensions, because a checkout may also hold their state and keys.
 //
 //go:embed README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE api/service/empty/listings.txt
-//go:embed docs/*.md docs/*/*.md docs/dashboard.json docs/pictures
+//go:embed docs/*.md docs/*/*.md docs/alerts.yml docs/dashboard.json docs/pictures
 //go:embed docs/examples/*/*.tf docs/examples/*/*/*.tf docs/examples/*/*.tftpl docs/examples/*/*.yaml
 //go:embed docs/examples/*/*.conf docs/examples/*/*.py docs/examples/*/*.sh docs/examples/*/*.star
 //go:embed docs/examples/cdk/app.js docs/examples/cdk/cdk.json docs/examples/cdk/package.json

@@ -124,9 +124,11 @@ type Server struct {
 
 	LastBackup func(context.Context) (LastBackup, error)
 
-	// StateSpace measures the front end's file system, and VolumeSpace the volume storage of a zone, in bytes.
-	StateSpace  func() (used, total int64, err error)
-	VolumeSpace func(ctx context.Context, zone string) (used, total int64, err error)
+	LogLags    func() map[string]time.Duration // of the continuous log, by place
+	Capacities Capacities
+
+	// TestNotifications sends a message to each destination of --notify.
+	TestNotifications func(context.Context) ([]Finding, error)
 
 	slaCache slaCache
 	checkups checkups
@@ -262,8 +264,11 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("GET /cloud/checkup", answer(s.checkup))
 	mux.Handle("POST /cloud/checkup", answer(s.checkup))
 	mux.Handle("GET /address-pools", answer(s.listAddressPools))
+	mux.Handle("GET /status", answer(s.cloudStatus))
+	mux.Handle("POST /notifications/test", answer(func(r *http.Request) ([]Finding, error) {
+		return s.TestNotifications(audited(r, "TestNotifications"))
+	}))
 	mux.Handle("GET /last-backup", answer(func(r *http.Request) (LastBackup, error) { return s.LastBackup(r.Context()) }))
-	mux.Handle("GET /storage", answer(s.storage))
 	mux.Handle("GET /storage/{name}/repair", answer(s.repair))
 	mux.Handle("POST /storage/{name}/repair", answer(s.repair))
 	mux.Handle("GET /metrics", s.Metrics)

@@ -51,6 +51,12 @@ func (b LastBackup) Advice() string {
 
 // Finding returns the line of eucad doctor. Without a schedule it only warns, so that a new cloud passes.
 func (b LastBackup) Finding() Finding {
+	f := b.verdict()
+	f.Key = keyBackup
+	return f
+}
+
+func (b LastBackup) verdict() Finding {
 	made := b.Made.UTC().Format(time.RFC3339) + " (" + b.Path + ")"
 	switch {
 	case b.Path == "": // also if an earlier release answers, which reports its hourly backup

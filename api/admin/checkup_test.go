@@ -25,6 +25,7 @@ func TestCheckupsAreSharedAndDoNotWaitForSlowHosts(t *testing.T) {
 			<-hosts
 			return []Finding{{What: "slow"}}
 		}}
+		s.Capacities, s.FrontEnds, s.Clusters = noCapacities{}, noFrontEnds{}, func() []string { return nil }
 		go s.RunCheckups(t.Context())
 		ask := func(method string, running bool, findings, wantRuns int) {
 			t.Helper()
@@ -47,3 +48,13 @@ func TestCheckupsAreSharedAndDoNotWaitForSlowHosts(t *testing.T) {
 		ask("POST", false, 1, 3)
 	})
 }
+
+type (
+	noCapacities struct{}
+	noFrontEnds  struct{ FrontEnds }
+)
+
+func (noCapacities) Refresh(context.Context) {}
+func (noCapacities) All() []Capacity         { return nil }
+func (noCapacities) Findings() []Finding     { return nil }
+func (noFrontEnds) List() []FrontEnd         { return nil }

@@ -58,7 +58,7 @@ func (c *Client) Do(ctx context.Context, method, path string, body io.Reader, le
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
 		return nil, fmt.Errorf("%w in %s; %s", ErrNotRunning, c.dir, StartAdvice(c.dir))
 	case errors.Is(err, fs.ErrPermission):
-		return nil, fmt.Errorf("permission denied on the admin socket in %s; run the command as root", c.dir)
+		return nil, fmt.Errorf("%w on the admin socket in %s; run the command as root", fs.ErrPermission, c.dir)
 	case err != nil:
 		return nil, err
 	}

@@ -144,8 +144,7 @@ func (s *Server) doctor(ctx context.Context, h Host, version string) []Finding {
 	defer cancel()
 	found, err := s.Hosts.Doctor(ctx, h)
 	if err != nil {
-		found = []Finding{{What: "does not answer: " + err.Error(), Fix: "check that the host is up, and run eucad " +
-			"doctor on it"}}
+		found = []Finding{hostFinding(h.Name, "does not answer: "+err.Error())}
 	}
 	if h.Version != version {
 		fix := "eucad upgrade"

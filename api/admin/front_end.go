@@ -133,5 +133,5 @@ func (s *Server) doctorAll(r *http.Request) ([]Finding, error) {
 	if _, forwarded := r.Context().Value(standbyKey{}).(Standby); forwarded && s.Doctor != nil {
 		found = slices.Concat(s.Doctor(r.Context()), found)
 	}
-	return found, err
+	return s.withCloudFindings(r.Context(), found), err
 }

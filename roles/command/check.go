@@ -63,6 +63,8 @@ func printFindings(c *cli.Command, found []admin.Finding) error {
 		switch {
 		case f.Skipped:
 			verdict = "skip "
+		case f.Warning:
+			verdict = "warn "
 		case f.Note:
 			verdict = "note "
 		case f.OK:

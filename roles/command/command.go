@@ -69,7 +69,7 @@ func Run(ctx context.Context, args []string, out io.Writer, p Program) error {
 }
 
 func runApp(ctx context.Context, app *cli.Command, args []string) error {
-	app.Before, app.ExitErrHandler = useServiceProxy, exitWithChild
+	app.Before, app.ExitErrHandler = useServiceProxy, exitWithStatus
 	args = fromPreviousInstaller(args)
 	err := checkOptions(app, args)
 	if err == nil {
@@ -112,6 +112,7 @@ func newApp(out io.Writer, p Program) *cli.Command {
 			imageCommand(), installCommand(), instanceCommand(), instancesCommand(), membersCommand(),
 			metricsCommand(), nodeCommand(p), orphanCommand(), printCommand(), purgeCommand(p), pxeCommand(),
 			replayCommand(), restoreCommand(p), setupCommand(), shutdownCommand(p.ShutDown), slaCommand(), storageCommand(p),
+			statusCommand(),
 			tasksCommand(), tokenCommand(), topCommand(), traceCommand(), uninstallCommand(), upgradeCommand(),
 			usageCommand(), volumeCommand(), poolCommand()},
 	}

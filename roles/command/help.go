@@ -19,7 +19,7 @@ var commandTasks = []task{
 	{"Add and maintain hosts",
 		"install token pxe node rebalance zone slurm automation upgrade frontend database ca volume setup-selinux " +
 			"pool shutdown-guests uninstall purge"},
-	{"Monitor and troubleshoot", "doctor selftest top explain events tasks audit members metrics check report"},
+	{"Monitor and troubleshoot", "status doctor selftest top explain events tasks audit members metrics check report"},
 	{"Back up and recover", "backup restore recycle-bin orphan storage deletions"},
 	{"Study scheduling policies", "trace replay"},
 	{"Integrate with the shell", "print"},
@@ -34,10 +34,10 @@ var optionTasks = []task{
 	{"Lend a workstation or batch node", "lend-*"},
 	{"Share a host with other work", "host-routing node-cpus node-memory proxy*"},
 	{"Configure CPUs and memory", "cpu-model numa dedicated-cpus huge-pages nested-virtualization"},
-	{"Store data", "volumes volume-pool objects unencrypted-buckets database*"},
+	{"Store data", "volumes volume-pool objects* unencrypted-buckets database*"},
 	{"Schedule backups", "backup-every full-backup-* tenant-restores"},
 	{"Monitor and report", "log metrics prices sla usage-days"},
-	{"Send notifications", "smtp* sns-reach"},
+	{"Send notifications", "notify smtp* sns-reach"},
 	{"Simulate hosts", "sim-*"},
 }
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"eucad/api/sns/email"
 	"eucad/roles/config"
+	"eucad/roles/frontend/notify"
 )
 
 func snsReachFlag() cli.Flag {
@@ -17,7 +17,7 @@ func snsReachFlag() cli.Flag {
 
 func readNotifications(c *cli.Command) (config.Notifications, error) {
 	n := config.Notifications{SMTP: c.String("smtp"), SMTPFrom: c.String("smtp-from"),
-		SMTPPasswordFile: c.String("smtp-password-file")}
+		SMTPPasswordFile: c.String("smtp-password-file"), Operators: c.String("notify")}
 	for _, text := range strings.Fields(strings.ReplaceAll(c.String("sns-reach"), ",", " ")) {
 		p, err := parseNetwork(text)
 		if err != nil {
@@ -25,6 +25,5 @@ func readNotifications(c *cli.Command) (config.Notifications, error) {
 		}
 		n.Reach = append(n.Reach, p.Masked())
 	}
-	_, err := email.New(n.SMTP, n.SMTPFrom, n.SMTPPasswordFile)
-	return n, err
+	return n, notify.Check(n)
 }

@@ -76,8 +76,10 @@ func serveFlags() []cli.Flag {
 		&cli.StringFlag{Name: "proxy-bypass", Usage: "comma-separated `LIST` of domains, addresses and CIDRs to reach " +
 			"without --proxy"},
 		snsReachFlag(),
-		&cli.StringFlag{Name: "smtp", Usage: "mail server for email subscriptions, `smtp://USER@HOST:PORT`, with STARTTLS " +
-			"if it offers that; smtps:// starts with TLS"},
+		&cli.StringFlag{Name: "notify", Usage: "comma-separated `LIST` of mail addresses and URLs that get new and " +
+			"resolved findings; addresses need --smtp"},
+		&cli.StringFlag{Name: "smtp", Usage: "mail server for --notify and email subscriptions, `smtp://USER@HOST:PORT`, " +
+			"with STARTTLS if it offers that; smtps:// starts with TLS"},
 		&cli.StringFlag{Name: "smtp-from", Usage: "sender's `ADDRESS` of emails"},
 		&cli.StringFlag{Name: "smtp-password-file", Usage: "`FILE` with the password of the user in --smtp; changes apply " +
 			"without a restart"},
@@ -110,6 +112,10 @@ func serveFlags() []cli.Flag {
 			"(default: PGPASSWORD, PGPASSFILE or ~/.pgpass)"},
 		&cli.Int64Flag{Name: "database-traffic-gib", Value: d.TrafficLimit >> 30,
 			Usage: "size limit of the messages database and of the telemetry database, in `GIB` each"},
+		&cli.Int64Flag{Name: "database-gib", DefaultText: "unknown",
+			Usage: "`GIB` that PostgreSQL's disk has for eucad's tables, to warn before it is full"},
+		&cli.Int64Flag{Name: "objects-gib", DefaultText: "unknown",
+			Usage: "`GIB` that the backend of --objects has for eucad, to warn before it is full"},
 		&cli.StringFlag{Name: "objects", Usage: "external S3 backend for large objects and snapshots, " +
 			"`s3://BUCKET/PREFIX`; set AWS_ENDPOINT_URL_S3, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for it (default: " +
 			"objects in --dir)"},
@@ -262,6 +268,12 @@ func readSettings(c *cli.Command, level *slog.Level) (config.Config, error) {
 		return cfg, fmt.Errorf("--database-traffic-gib must be between 1 and %d, not %d", 1<<20, gib)
 	}
 	cfg.TrafficLimit = c.Int64("database-traffic-gib") << 30
+	for name, size := range map[string]*int64{"database-gib": &cfg.DatabaseSize, "objects-gib": &cfg.ObjectsSize} {
+		if gib := c.Int64(name); gib < 0 || gib > 1<<24 {
+			return cfg, fmt.Errorf("--%s must be between 0 and %d, not %d", name, 1<<24, gib)
+		}
+		*size = c.Int64(name) << 30
+	}
 	cfg.Volumes, cfg.Objects, cfg.PeerListen = c.String("volumes"), c.String("objects"), c.String("peer-listen")
 	if err := readVolumePools(c, &cfg); err != nil {
 		return cfg, err

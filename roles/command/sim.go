@@ -104,20 +104,20 @@ func simulate(ctx context.Context, c *cli.Command, p Program) error {
 		return nil
 	})
 	if err == nil && status != 0 {
-		return childStatus(status)
+		return exitStatus(status)
 	}
 	return err
 }
 
-// A childStatus is the exit status of the program that eucad sim has run.
-type childStatus int
+// An exitStatus ends eucad without a message. It is that of eucad status, or of the program that eucad sim has run.
+type exitStatus int
 
-func (s childStatus) Error() string { return fmt.Sprint("exit status ", int(s)) }
+func (s exitStatus) Error() string { return fmt.Sprint("exit status ", int(s)) }
 
-// exitWithChild replaces the cli package's handler, which would also exit with the status of ssh or any other program
+// exitWithStatus replaces the cli package's handler, which would also exit with the status of ssh or any other program
 // in an error's chain.
-func exitWithChild(_ context.Context, _ *cli.Command, err error) {
-	if status, ok := errors.AsType[childStatus](err); ok {
+func exitWithStatus(_ context.Context, _ *cli.Command, err error) {
+	if status, ok := errors.AsType[exitStatus](err); ok {
 		os.Exit(int(status))
 	}
 }

@@ -44,6 +44,10 @@ type Config struct {
 	DatabasePasswordFile string // "": PostgreSQL's environment variables give the password
 	TrafficLimit         int64  // bytes that each of the messages and telemetry databases may hold
 
+	// DatabaseSize and ObjectsSize are the bytes that PostgreSQL and the external S3 backend can hold, which they do not
+	// report. They are 0 if unknown, and cause only warnings.
+	DatabaseSize, ObjectsSize int64
+
 	BackupEvery time.Duration // after which a front end makes another backup of itself; 0 makes none
 	FullBackup  FullBackup
 

@@ -2,8 +2,10 @@ package config
 
 import "net/netip"
 
-// Notifications say where SNS may deliver messages.
+// Notifications say where SNS may deliver messages, and where findings go.
 type Notifications struct {
+	Operators string // mail addresses and URLs, separated by commas; the URLs are secrets
+
 	// Reach has the networks that HTTP subscriptions and OpenID Connect providers may use beyond those that guests may.
 	Reach []netip.Prefix
 

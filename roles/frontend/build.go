@@ -66,7 +66,7 @@ func (f *FrontEnd) build(
 	}
 	f.buildAdmin(types, policy)
 	f.buildWebConsole()
-	return nil
+	return f.buildWatch()
 }
 
 func (f *FrontEnd) buildParts(ctx context.Context, objects *object.Store, types *cloud.Types, pageKey []byte) error {
@@ -170,9 +170,9 @@ func (f *FrontEnd) buildAdmin(types *cloud.Types, policy place.Policy) {
 		Zones: f.zones.Names, Clusters: f.zones.Clusters, ChangeZones: f.zones.Change,
 		Console: f.Guests.Console, Load: f.Guests.NodeLoad,
 		Trail: f.gate.Trail, Suspended: f.gate.ReadSuspensions, NoteKeyUse: f.gate.WriteKeyUses,
-		AcceptPool: f.Pools.AcceptPool, VolumeSpace: f.Pools.ZoneSpace,
+		AcceptPool: f.Pools.AcceptPool, LogLags: func() map[string]time.Duration { return f.backups.Log.Lags() },
 		Pools:  admin.VolumePools{List: f.keeper.Pools, Space: f.Pools.Space, Wake: f.keeper.WakeMoves},
-		Import: f.Disks.Images.Add, StateSpace: f.Disks.StateSpace, CheckContent: f.Disks.ContentCheck(),
+		Import: f.Disks.Images.Add, CheckContent: f.Disks.ContentCheck(),
 		Repair: f.Disks.NewRepairer().Repair,
 		Backup: admin.BackupHandler(f.backups), LastBackup: f.backups.Last, RestoreItem: f.restorer.Restore,
 		Hosts: f.Hosts.Admin(), FrontEnds: f.Hosts.FrontEnds(), Authorities: f.Hosts.Authorities(),

@@ -19,6 +19,7 @@ import (
 	"eucad/api/ssm/managed"
 	"eucad/roles/config"
 	"eucad/roles/frontend/backups"
+	"eucad/roles/frontend/capacity"
 	"eucad/roles/frontend/disks"
 	"eucad/roles/frontend/endpoint"
 	"eucad/roles/frontend/gate"
@@ -28,6 +29,7 @@ import (
 	"eucad/roles/frontend/localdisk"
 	"eucad/roles/frontend/meter"
 	"eucad/roles/frontend/monitoring"
+	"eucad/roles/frontend/notify"
 	"eucad/roles/frontend/orphan"
 	"eucad/roles/frontend/pools"
 	"eucad/roles/frontend/recovery"
@@ -132,6 +134,8 @@ type FrontEnd struct {
 	restorer  *recovery.Restorer
 	restores  *recovery.Tenants
 	tester    *selfcheck.Tester
+	capacity  *capacity.Monitor
+	notifier  *notify.Notifier
 }
 
 // StoreFile is the name of the store in the directory of its front end.

@@ -14,6 +14,9 @@ import (
 func (f *FrontEnd) gauges(ctx context.Context, set metric.Set) {
 	set(metric.Queue, float64(f.db.Waiting()), "writes")
 	f.trafficGauges(set)
+	f.admin.CapacityGauges(set)
+	f.admin.FindingGauges(ctx, set)
+	set(metric.NotificationsWaiting, float64(f.notifier.Waiting()))
 	if f.opt.Gauges != nil {
 		f.opt.Gauges(set)
 	}

@@ -80,9 +80,11 @@ func (f *FrontEnd) operatorTasks() []runner.Task {
 	closed := loop.New(f.db.Clock(), f.db.Troubles(), "closed accounts", time.Hour, f.admin.DeleteClosedAccounts)
 	indexes := loop.New(f.db.Clock(), f.db.Troubles(), "report indexes", admin.IndexEvery, f.admin.UpdateIndexes)
 	return []runner.Task{
+		{Name: "capacity", Run: f.capacity.Run},
 		{Name: "checkups", Run: f.admin.RunCheckups},
 		{Name: "closed accounts", Run: closed.Run},
 		{Name: "database migration", Run: f.databases.run},
+		{Name: "notifications", Run: f.notifier.Run},
 		{Name: "report indexes", Run: indexes.Run},
 		{Name: "restore cleanup", Run: f.restorer.Clean},
 		{Name: "tenant restores", Run: f.restores.Run},

@@ -23,6 +23,8 @@ import (
 	"eucad/hyper/pci"
 	"eucad/net/linux"
 	"eucad/roles/config"
+	space "eucad/roles/frontend/capacity"
+	"eucad/roles/frontend/database"
 	"eucad/store/base/distro"
 	"eucad/store/base/trouble"
 )
@@ -38,7 +40,7 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 	var out, daemon, backups []admin.Finding
 	var asking sync.WaitGroup
 	asking.Go(func() { // or a libvirt that uses up the time would make eucad look dead too
-		askRunning(ctx, c.Dir, collectInto(&daemon))
+		daemon = askRunning(ctx, c.Dir)
 		backups = doctorBackup(ctx, c.Dir)
 	})
 	say := collectInto(&out)
@@ -75,6 +77,9 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 		out = append(out, sandboxFinding(disk.CheckLandlock()))
 	}
 	lookAtDir(c, say)
+	if !database.HasFrontEnd(c.Dir) { // a front end watches its own disk
+		out = append(out, space.CheckDisk(c.Dir)...)
+	}
 	asking.Wait()
 	return slices.Concat(out, daemon, doctorSharing(ctx, c), backups, doctorContent(ctx, c))
 }
@@ -215,18 +220,18 @@ func lookAtDir(c config.Config, say func(bool, string, string)) {
 
 // askRunning asks the eucad that runs here what it leaves out, for something is wrong
 // with it, and for guests that its plan does not know.
-func askRunning(ctx context.Context, dir string, say func(bool, string, string)) {
+func askRunning(ctx context.Context, dir string) (found []admin.Finding) {
+	say := collectInto(&found)
 	var troubles []trouble.Trouble
 	cl := admin.NewClient(dir)
 	if err := cl.Call(ctx, "GET", "/troubles", &troubles); err != nil {
 		say(false, "eucad answers in "+dir+": "+err.Error(),
 			admin.StartAdvice(dir)+"; if it should be running, see its log (the service's: journalctl -u eucad)")
-		return
+		return found
 	}
 	say(true, "eucad runs in "+dir, "")
 	for _, t := range troubles {
-		f := admin.TroubleFinding(t)
-		say(false, f.What, f.Fix)
+		found = append(found, admin.TroubleFinding(t))
 	}
 	var orphans []string
 	if err := cl.Call(ctx, "GET", "/orphans", &orphans); err != nil {
@@ -238,4 +243,5 @@ func askRunning(ctx context.Context, dir string, say func(bool, string, string))
 			"on the front end: eucad orphan list --long, then eucad orphan adopt ID or eucad orphan remove ID "+
 				"(docs/operate/restore.md)")
 	}
+	return found
 }

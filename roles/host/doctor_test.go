@@ -45,11 +45,11 @@ func TestDoctorWithoutLibvirt(t *testing.T) {
 	defer s.Close()
 
 	var bad []string
-	askRunning(t.Context(), dir, func(ok bool, what, _ string) {
-		if !ok {
-			bad = append(bad, what)
+	for _, f := range askRunning(t.Context(), dir) {
+		if !f.OK {
+			bad = append(bad, f.What)
 		}
-	})
+	}
 	if all := strings.Join(bad, "\n"); len(bad) != 2 || !strings.Contains(all, "row instance i-1") ||
 		!strings.Contains(all, "libvirtd") {
 		t.Errorf("wrong is %q; want the row, and libvirtd", bad)

@@ -75,6 +75,7 @@ type Cloud struct {
 	fails  chan error    // of what ended by itself; the first one stays
 
 	unhealthy sync.Map // see SetHealthy
+	poolUse   sync.Map // by zone
 	loads     loads
 
 	mu    sync.Mutex

@@ -46,6 +46,13 @@ type blankVolumes struct {
 // volumeCapacity is the simulated size of each zone's volume storage, in bytes. It is not enforced.
 const volumeCapacity = 10 << 40
 
+// A poolUse is the size of a zone's volumes at a revision of their table.
+type poolUse struct {
+	db    *store.DB
+	rev   uint64
+	bytes int64
+}
+
 // Space counts the zone's volumes at their full size. It reads the store, because one simulated
 // server stands in for those of all zones.
 func (v blankVolumes) Space(ctx context.Context) (used, total int64, err error) {
@@ -56,14 +63,22 @@ func (v blankVolumes) Space(ctx context.Context) (used, total int64, err error) 
 	if f == nil {
 		return 0, 0, errors.New("the front end is down")
 	}
+	// A real server's answer does not cost more with more volumes.
+	now := poolUse{db: f.DB(), rev: f.DB().RevOf(ec2.Volumes.Kind)}
+	if last, ok := v.c.poolUse.Load(v.zone); ok && last.(poolUse).db == now.db && last.(poolUse).rev == now.rev {
+		return last.(poolUse).bytes, volumeCapacity, nil
+	}
 	err = f.DB().Read(ctx, func(rx store.Rx) error {
 		all, err := ec2.VolumesServedIn(ctx, rx, v.zone)
 		for _, one := range all {
-			used += one.SizeGiB << 30
+			now.bytes += one.SizeGiB << 30
 		}
 		return err
 	})
-	return used, volumeCapacity, err
+	if err == nil {
+		v.c.poolUse.Store(v.zone, now)
+	}
+	return now.bytes, volumeCapacity, err
 }
 
 // Progress stores the snapshot before it reports it complete.

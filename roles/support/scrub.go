@@ -23,7 +23,7 @@ const (
 )
 
 var (
-	secretVariable = lazy.Regexp(`(?i)pass|secret|token|access_key`)
+	secretVariable = lazy.Regexp(`(?i)pass|secret|token|access_key|^EUCAD_NOTIFY$`)
 	urlPassword    = lazy.Regexp(`^(?:\w+://)?[^:/]*:(.+)@|password=([^&\s]+)`)
 
 	// The first group of each of these patterns stays.

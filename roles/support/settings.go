@@ -20,7 +20,7 @@ const publicOptions = `role dir region listen console serial-ssh tls-cert tls-ke
 	disk-overcommit node-cpus node-memory lend-windows lend-idle lend-load lend-batch volumes volume-pool
 	unencrypted-buckets tenant-restores
 	database-traffic-gib backup-every full-backup-every full-backup-keep log metrics prices sla usage-days smtp-from
-	lend-rebind sns-reach proxy-bypass sim-zones sim-nodes sim-speed zones`
+	lend-rebind sns-reach proxy-bypass sim-zones sim-nodes sim-speed zones database-gib objects-gib`
 
 // urlOptions are shown without their user, password and query.
 const urlOptions = "endpoint console-url acme database objects full-backup-to smtp proxy"

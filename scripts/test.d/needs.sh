@@ -41,12 +41,14 @@ need_hosts() {
 	wait $!
 }
 
-# need_prometheus only unpacks the package, because installing it would start a server.
+# need_prometheus only unpacks the package, because installing it would start a server. Debian 13 has promtool in a
+# package of its own.
 need_prometheus() {
-	[ -x "$build/prometheus/usr/bin/prometheus" ] ||
+	[ -x "$build/prometheus/usr/bin/promtool" ] ||
 		(mkdir -p "$build/prometheus" && cd "$build/prometheus" && apt-get download -qq prometheus &&
-			dpkg -x prometheus_*.deb . && rm prometheus_*.deb) ||
-		step "cannot download Prometheus, so its test will be skipped"
+			{ apt-get download -qq promtool 2>/dev/null || true; } &&
+			printf '%s\n' ./*.deb | xargs -I{} dpkg -x {} . && rm ./*.deb) ||
+		step "cannot download Prometheus, so its tests will be skipped"
 }
 
 # need_resolved only unpacks systemd-resolved, because installing it would replace /etc/resolv.conf.

@@ -7,7 +7,7 @@
 tiers='
 default   | always | unit libvirt eucad | . | Unit and API tests on SQLite, simulations, checks of the source, the model of stored bytes, two tests with real guests and the AWS CLI
 lint      | short  | linters node | . | gofmt, vet, staticcheck, ShellCheck, tsc, ESLint, flake8, mypy, generated files
-tools     | short  | unit clients postgres tofu eucad | . | The manual, OpenTofu, real clients, the command line, disk images, sweeps of faults, the cache of the console
+tools     | short  | unit clients postgres prometheus tofu eucad | . | The manual, OpenTofu, real clients, the command line, disk images, sweeps of faults, the cache of the console
 recovery  | short  | unit postgres resolved eucad | main.go api hyper net roles store scripts/model scripts/resolver | Backups, restores, crashes and released formats, mostly with real processes
 race      | short  | unit postgres cgo | main.go api hyper net roles store | Unit and API tests, including the front end, with the race detector
 postgres  | short  | unit postgres pooler eucad | main.go api net/stale roles store scripts/model | Store and API suites on PostgreSQL, takeovers, linearizability
@@ -79,6 +79,7 @@ tier_lint() {
 tier_tools() {
 	local list
 	mapfile -t list < <(packages_with "Test($tool_tests)")
+	PATH+=:$build/prometheus/usr/bin
 	timed "testing commands and the manual" go_test tools -p 3 "${tool_packages[@]}"
 	timed "running real clients and sweeps" go_test clients -p 3 -run "^Test($tool_tests)\$" "${list[@]}"
 	(cd scripts/genwire && timed "testing the generator of wire types" go_test genwire .) # a module of its own

@@ -97,7 +97,7 @@ func TestDrain(t *testing.T) {
 	b.Get(n1).Click("Drain").Press("Drain")
 	await(t, s, b, n1, "is live-migrating to").Has("0 of 1 done")
 	b.Get("/operator/tasks").Has("move from n1 to " + hostile + " " + id + " second")
-	b.Get("/operator").Has("2 of 2 1 cordoned", "move from n1", "4 of 16") // it uses capacity on both nodes
+	b.Get("/operator").Has("Nodes in service 1 and 1 cordoned", "move from n1", "4 of 16") // it uses capacity on both nodes
 	s.Release()
 	await(t, s, b, n1, "The node is empty").Has(id + " second running Done was live-migrated to " + hostile).
 		Press("Uncordon")
@@ -123,35 +123,35 @@ func TestOverviewAndFindings(t *testing.T) {
 	if pgtest.Selected() { // the test's server has neither a standby nor fsync
 		before, after, alone = "2 problems", "3 problems", "no standby front end"
 	}
-	await(t, s, b, "/operator", before).Has("No nodes yet", "There is no full backup yet",
+	await(t, s, b, "/operator", "The hosts were checked").Has("No nodes yet", "there is no full backup yet",
 		"Public addresses 1 of", "first public address eipalloc-")
 	b.Get("/operator/tasks").Has("No tasks are running")
 
 	s.Must(os.MkdirAll(backups, 0o700))
 	s.Must(os.WriteFile(filepath.Join(backups, time.Now().UTC().Format("eucad-20060102T150405Z.backup")), nil, 0o600))
-	b.Get("/operator").Has("There is no full backup yet")
+	b.Get("/operator").Has("there is no full backup yet")
 	recordFullBackup := func(made time.Time, more string) {
 		s.Must(s.FrontEnd().DB().Write(t.Context(), func(tx store.Tx) error {
 			return tx.PutSetting(t.Context(), "last-full-backup", `{"made": "`+made.Format(time.RFC3339)+`"`+more+`}`)
 		}))
 	}
 	recordFullBackup(time.Now().AddDate(0, 0, -3), "")
-	b.Get("/operator").Has("The last full backup is old", "days ago")
+	b.Get("/operator").Has("there is no recent full backup", "3 days ago")
 	recordFullBackup(time.Now(), `, "missing": true`)
-	b.Get("/operator").Has("Unusable", "The last full backup cannot be restored")
+	b.Get("/operator").Has("Unusable", "Critical", "is missing from its target")
 	recordFullBackup(time.Now(), "")
-	b.Get("/operator").Lacks("The last full backup is old", "There is no full backup")
+	b.Get("/operator").Lacks("no recent full backup", "no full backup")
 
+	b.Get("/operator/findings").Has(before, "Checked at", "single point of failure: "+alone).Press("Check again")
 	s.FrontEnd().DB().Troubles().Set("disk", errors.New(hostile), "replace "+hostile)
-	b.Get("/operator/findings").Has(before, "Checked at", "single point of failure: "+alone).
-		Press("Check again") // until then it is cached
 	await(t, s, b, "/operator/findings", after).Has(hostile + " replace " + hostile)
 
 	addNode(t, s, "n1")
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
 		return ec2.Nodes.Put(ctx, tx, cloud.Node{Name: "n2", Zone: "test-1a", Lost: true})
 	}))
-	b.Get("/operator").Has("1 of 2 1 lost", "No contact with 1 node", "replace "+hostile).Click("n2").Has("No contact")
+	b.Get("/operator").Has("Critical", "Nodes in service 1 and 1 lost", "n2 the node is lost", "replace "+hostile)
+	b.Get("/operator/findings").Has("n2 the node is lost")
 }
 
 func TestStorage(t *testing.T) {
@@ -159,9 +159,9 @@ func TestStorage(t *testing.T) {
 	s := consoletest.New(t)
 	b := s.Operator()
 	s.Root.Query("ec2:CreateVolume", "AvailabilityZone", "test-1a", "Size", "30").OK()
-	b.Get("/operator").Has("Volume storage in test-1a 30 GiB of 10 TiB", "Front end disk").Lacks("Not known")
+	b.Get("/operator").Has("Volume pool test-1a 30 GiB of 10 TiB", "Front end disk").Lacks("Volume pool test-1a:")
 	s.Volumes.SetDown(errors.New(hostile))
-	b.Get("/operator").Has("Volume storage in test-1a Not known " + hostile).Lacks("Front end disk Not known")
+	b.Get("/operator").Has("Volume pool test-1a Unknown", "Volume pool test-1a: "+hostile, "Front end disk")
 }
 
 func TestAccountsAndAudit(t *testing.T) {

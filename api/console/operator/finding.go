@@ -16,16 +16,19 @@ type severity int
 
 const (
 	problem severity = iota
+	warning
 	skipped
 	note
 	passed
 )
 
-var severityBadges = [...]ui.Value{problem: ui.Badge("Problem", ui.Bad), skipped: ui.Badge("Skipped", ui.Warning),
-	note: ui.Badge("Note", ui.Neutral), passed: ui.Badge("OK", ui.Good)}
+var severityBadges = [...]ui.Value{problem: ui.Badge("Problem", ui.Bad), warning: ui.Badge("Warning", ui.Warning),
+	skipped: ui.Badge("Skipped", ui.Warning), note: ui.Badge("Note", ui.Neutral), passed: ui.Badge("OK", ui.Good)}
 
 func severityOf(f admin.Finding) severity {
 	switch {
+	case f.Warning:
+		return warning
 	case f.Skipped:
 		return skipped
 	case f.Note:
@@ -72,7 +75,7 @@ func findingTable(c admin.Checkup, findings []admin.Finding) ui.Table {
 		if result.Order = float64(s); s == passed {
 			f.Fix = ""
 		}
-		t.Add("", result, ui.Text(cmp.Or(f.Host, "front end")), ui.Text(f.What), ui.Text(f.Fix))
+		t.Add("", result, ui.Text(cmp.Or(f.Host, "cloud")), ui.Text(f.What), ui.Text(f.Fix))
 	}
 	return t
 }
@@ -90,21 +93,16 @@ func (p pages) checkAgain(r *page.Request) (page.Outcome, error) {
 }
 
 func findingsTile(c admin.Checkup) ui.Value {
-	problems, unsure := len(atLeast(problem, c.Findings)), len(atLeast(skipped, c.Findings))
-	switch {
-	case c.Finished.IsZero():
-		return ui.Badge("Checking", ui.Busy)
+	problems, warnings := len(atLeast(problem, c.Findings)), len(atLeast(warning, c.Findings))
+	switch unsure := len(atLeast(skipped, c.Findings)); {
 	case problems > 0:
 		return ui.Badge(count(problems, "problem"), ui.Bad)
+	case c.Finished.IsZero():
+		return ui.Badge("Checking", ui.Busy)
+	case warnings > 0:
+		return ui.Badge(count(warnings, "warning"), ui.Warning)
 	case unsure > 0:
 		return ui.Badge(count(unsure, "check")+" skipped", ui.Warning)
 	}
 	return ui.Badge("No problems", ui.Good)
-}
-
-// worstFindings returns the overview's section.
-func worstFindings(c admin.Checkup) ui.Section {
-	worst := atLeast(note, c.Findings)
-	return ui.Section{Title: "Findings", Actions: []ui.Action{{Label: "All findings", URL: findingsURL}},
-		Body: []ui.Component{findingTable(c, worst[:min(len(worst), overviewRows)]), ui.Paragraph(checkedAt(c))}}
 }

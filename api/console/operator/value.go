@@ -11,27 +11,14 @@ import (
 )
 
 // count returns a text such as "1 node" or "2 nodes".
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(n, " ", noun)
-}
+var count = admin.Plural
 
 // ago returns the age of t in one unit.
 func ago(t time.Time) string {
-	switch age := time.Since(t); {
-	case t.IsZero():
+	if t.IsZero() {
 		return "never"
-	case age < time.Minute:
-		return count(max(int(age.Seconds()), 0), "second") + " ago"
-	case age < 2*time.Hour:
-		return count(int(age.Minutes()), "minute") + " ago"
-	case age < 48*time.Hour:
-		return count(int(age.Hours()), "hour") + " ago"
-	default:
-		return count(int(age.Hours()/24), "day") + " ago"
 	}
+	return admin.Roughly(time.Since(t)) + " ago"
 }
 
 // exactTime is ui.Time to the second.

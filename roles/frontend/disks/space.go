@@ -9,8 +9,8 @@ import (
 	"eucad/store/block"
 )
 
-// StateSpace measures the disk of the state directory.
-func (d *Disks) StateSpace() (used, total int64, err error) { return block.DirSpace(d.Config.Dir) }
+// Shares returns what knows each account's part of the disks.
+func (d *Disks) Shares() *share.Guard { return d.Contents.shares }
 
 func (d *Disks) binStorage() recycle.Storage {
 	snapshots := func() (used, total int64, err error) {
@@ -18,7 +18,7 @@ func (d *Disks) binStorage() recycle.Storage {
 		if d.Config.Objects != "" || d.S3.Store.Held() {
 			return 0, 0, errors.ErrUnsupported
 		}
-		return d.StateSpace()
+		return block.DirSpace(d.Config.Dir)
 	}
 	return recycle.Storage{Zones: d.Zones.Clusters, Volumes: d.Pools.Space, Snapshots: snapshots,
 		Usage: d.Contents.shares.BinUsage}

@@ -118,6 +118,7 @@ func (m *member) run(ctx context.Context) error {
 	var background sync.WaitGroup
 	background.Go(func() { e.run(electing, ctx, stop) })
 	background.Go(m.links.serve)
+	background.Go(func() { m.reportOutages(ctx) })
 	if probe := backendProbe(m.cfg.Objects); probe != nil {
 		background.Go(func() { m.watchBackend(ctx, probe) })
 	}

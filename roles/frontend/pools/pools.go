@@ -286,11 +286,6 @@ func (p *Pools) Verify(ctx context.Context, zone, id string, offset int64) (int6
 	return volume.Verify(ctx, s, id, offset)
 }
 
-// ZoneSpace is Space for all pools of a zone.
-func (p *Pools) ZoneSpace(ctx context.Context, zone string) (used, total int64, err error) {
-	return p.Space(ctx, zone, "")
-}
-
 // Space measures a pool on its zone's server.
 func (p *Pools) Space(ctx context.Context, zone, pool string) (used, total int64, err error) {
 	s, err := p.Server(ctx, zone)

@@ -1,0 +1,128 @@
+package command
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"eucad/api/admin"
+)
+
+// With these limits, the status of a cloud of any size fits one screen.
+const (
+	statusFindings = 3
+	statusGaps     = 2
+	statusCapacity = 10
+	statusWork     = 2
+)
+
+// first returns the first n of a list unless all are wanted, and how many it leaves out.
+func first[T any](list []T, n int, all bool) (shown []T, more int) {
+	if all || len(list) <= n {
+		return list, 0
+	}
+	return list[:n], len(list) - n
+}
+
+func printStatus(w io.Writer, s admin.CloudStatus, all bool) error {
+	t := newTable(w)
+	t.row(headline(s)) // monitoring systems show the first line
+	findings, moreFindings := first(s.Findings, statusFindings, all)
+	for _, f := range findings {
+		t.row(string(f.Severity()) + ": " + strings.ReplaceAll(f.Text(), "\n", "; "))
+		if f.Fix != "" {
+			t.row("  fix: " + f.Fix)
+		}
+	}
+	gaps, moreGaps := first(s.Gaps, statusGaps, all)
+	for _, g := range gaps {
+		t.row("unknown: " + g.What + ": " + g.Why)
+	}
+	if more := moreFindings + moreGaps; more > 0 {
+		t.row(fmt.Sprintf("and %d more; see eucad status --all", more))
+	}
+	if len(s.Capacity) > 0 {
+		t.row()
+		capacityRows(t, s, all)
+		t.row()
+		stateRows(t, s, all)
+	}
+	return t.Flush()
+}
+
+func headline(s admin.CloudStatus) string {
+	counts := map[string]int64{"unknown": int64(len(s.Gaps))}
+	for _, f := range s.Findings {
+		counts[string(f.Severity())]++
+	}
+	summary := admin.Counts(counts)
+	if s.Health == admin.OK {
+		summary = "no findings"
+	}
+	return fmt.Sprintf("%s: %s (%s UTC)", strings.ToUpper(string(s.Health)), summary, s.At.Format(time.DateTime))
+}
+
+// capacityRows leaves out the emptiest storage if there is too much to show.
+func capacityRows(t table, s admin.CloudStatus, all bool) {
+	urgency := func(c admin.Capacity) int64 {
+		if !c.IsStorage() {
+			return 200
+		}
+		return c.Percent()
+	}
+	fullest := slices.SortedStableFunc(slices.Values(s.Capacity), func(a, b admin.Capacity) int {
+		return cmp.Compare(urgency(b), urgency(a))
+	})
+	shown, more := first(fullest, statusCapacity, all)
+	t.row("CAPACITY", "USED", "FULL", "FORECAST")
+	for _, c := range s.Capacity {
+		switch {
+		case !slices.Contains(shown, c):
+		case c.Unknown != "":
+			t.row(c.Label(), "unknown", "", "")
+		case c.Size == 0:
+			t.row(c.Label(), c.Amount(), "", "")
+		default:
+			t.row(c.Label(), c.Amount(), fmt.Sprint(c.Percent(), "%"), c.Forecast(s.At))
+		}
+	}
+	if more > 0 {
+		t.row(fmt.Sprintf("and %d emptier; see eucad status --all", more))
+	}
+}
+
+func stateRows(t table, s admin.CloudStatus, all bool) {
+	if roles := leadingRoles(admin.Overview{FrontEnds: s.FrontEnds}); len(roles) > 0 {
+		t.row("Front ends", strings.Join(roles, ", "))
+	}
+	if s.Work != nil {
+		t.row("Nodes", admin.Counts(s.Nodes))
+		t.row("Instances", admin.Counts(s.Instances))
+	}
+	switch b := s.Backup; {
+	case b == nil:
+	case b.Made.IsZero():
+		t.row("Last full backup", "none")
+	default:
+		t.row("Last full backup", admin.Roughly(time.Since(b.Made))+" ago, "+b.Path)
+	}
+	t.row("Continuous log", s.LagText())
+	if s.Work == nil {
+		return
+	}
+	t.row("In progress", s.Work.Summary())
+	var items []string
+	for _, task := range s.Work.FirstTasks {
+		items = append(items, fmt.Sprintf("%s of %s: %s, %d%%", task.ID, task.Account, task.What, task.Percent))
+	}
+	for _, i := range s.Work.OldestInstances {
+		items = append(items, strings.TrimSuffix(fmt.Sprintf("%s of %s: %s, %s", i.ID, i.Account, i.State, i.Why), ", "))
+	}
+	items, _ = first(items, statusWork, all)
+	for _, item := range items {
+		t.row(" ", item)
+	}
+}

@@ -1,0 +1,75 @@
+package capacity
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	sampleEvery = 20 * time.Second // at most
+
+	// The long window averages out imports and deletions. The short one notices a guest that has begun to fill a disk.
+	longWindow  = 6 * time.Hour
+	shortWindow = 5 * time.Minute
+	steadySpan  = 30 * time.Minute // of samples, before their trend can cause a warning
+
+	horizon = 365 * 24 * time.Hour // beyond which a forecast means nothing
+)
+
+type sample struct {
+	at   time.Time // monotonic
+	used int64
+}
+
+// A trend is the recent use of something, oldest first.
+type trend []sample
+
+func (t trend) add(s sample) trend {
+	if len(t) > 0 && s.at.Sub(t[len(t)-1].at) < sampleEvery {
+		return t
+	}
+	return append(t.within(longWindow, s.at), s)
+}
+
+func (t trend) within(window time.Duration, now time.Time) trend {
+	first := slices.IndexFunc(t, func(s sample) bool { return now.Sub(s.at) <= window })
+	if first < 0 {
+		return nil
+	}
+	return t[first:]
+}
+
+// rate returns the growth in a second, by least squares. It is 0 unless the use has grown in both halves of t, because
+// one step, such as an import, is no trend.
+func (t trend) rate() float64 {
+	if len(t) < 3 || t[0].used >= t[len(t)/2].used || t[len(t)/2].used >= t[len(t)-1].used {
+		return 0
+	}
+	var sumX, sumY, sumXX, sumXY float64
+	for _, s := range t {
+		x, y := s.at.Sub(t[0].at).Seconds(), float64(s.used-t[0].used)
+		sumX, sumY, sumXX, sumXY = sumX+x, sumY+y, sumXX+x*x, sumXY+x*y
+	}
+	n := float64(len(t))
+	return (n*sumXY - sumX*sumY) / (n*sumXX - sumX*sumX)
+}
+
+// timeLeft returns when free will be used up at the faster of the two windows' rates.
+func (t trend) timeLeft(free int64, now time.Time) (_ time.Duration, ok bool) {
+	return timeToUse(free, max(t.rate(), t.within(shortWindow, now).rate()))
+}
+
+// steadyTimeLeft is timeLeft for the long window alone.
+func (t trend) steadyTimeLeft(free int64) (_ time.Duration, ok bool) {
+	if len(t) == 0 || t[len(t)-1].at.Sub(t[0].at) < steadySpan {
+		return 0, false
+	}
+	return timeToUse(free, t.rate())
+}
+
+func timeToUse(free int64, rate float64) (_ time.Duration, ok bool) {
+	if free <= 0 || rate <= 0 || float64(free)/rate > horizon.Seconds() {
+		return 0, false
+	}
+	return time.Duration(float64(free) / rate * float64(time.Second)), true
+}
