@@ -27,7 +27,7 @@ const (
 // StoreDatabase is the name of the database with the cloud's records.
 const StoreDatabase = "store"
 
-var capacityLabels = map[string]string{KindPool: "Volume pool", KindState: "Front end disk", KindObjects: "Objects",
+var capacityLabels = map[string]string{KindPool: "Volume pool", KindState: "Front end disk", KindObjects: "Object storage",
 	KindBackups: "Backups", KindDatabase: "Database", KindCPUs: "vCPUs", KindMemory: "Memory",
 	KindAddresses: "Public addresses"}
 

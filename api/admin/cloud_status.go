@@ -130,6 +130,7 @@ func learn[T any](ctx context.Context, fn func(context.Context) (T, error)) func
 func (s *Server) findings(ctx context.Context, hosts func() Checkup) (c CloudStatus) {
 	stored, backup := learn(ctx, s.storeFindings), learn(ctx, s.LastBackup)
 	checkup := hosts()
+	c.Gaps = []Gap{}
 	c.HostsChecked = checkup.Finished
 	if checkup.Finished.IsZero() {
 		c.Gaps = append(c.Gaps, Gap{"the hosts' own checks", "the first round is still running"})

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 
 	"eucad/store/base/lazy"
@@ -40,6 +41,15 @@ func (f Finding) Severity() Severity {
 		return OK
 	}
 	return Critical
+}
+
+// MarshalJSON adds the severity, which programs would otherwise have to derive from four members.
+func (f Finding) MarshalJSON() ([]byte, error) {
+	type plain Finding
+	return json.Marshal(struct {
+		Severity Severity `json:"severity"`
+		plain
+	}{f.Severity(), plain(f)})
 }
 
 var figure = lazy.Regexp(`\b[0-9]+\b`)

@@ -125,14 +125,18 @@ func (o *Options) databases() []source {
 	return all
 }
 
-// measureSQLite returns the size of the store's file, and what it could grow to.
+// measureSQLite returns the size of the store's files, and what they could grow to.
 func (o *Options) measureSQLite(context.Context) (used, size int64, _ error) {
 	info, err := os.Stat(o.StoreFile)
 	if err != nil {
 		return 0, 0, err
 	}
+	used = info.Size()
+	if log, err := os.Stat(o.StoreFile + "-wal"); err == nil { // there is none after a checkpoint at a stop
+		used += log.Size()
+	}
 	taken, total, err := block.DirSpace(o.Config.Dir)
-	return info.Size(), info.Size() + total - taken, err
+	return used, used + total - taken, err
 }
 
 // measurePostgres returns the size of all of eucad's tables. PostgreSQL does not report its free space.
