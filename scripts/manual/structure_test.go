@@ -10,10 +10,7 @@ import (
 	"eucad/scripts/manual/doctest"
 )
 
-const (
-	indexPage   = "docs/README.md"
-	upgradePage = "docs/operate/upgrade.md"
-)
+const indexPage = "docs/README.md"
 
 func read(t *testing.T, name string) string {
 	t.Helper()
@@ -58,7 +55,7 @@ func TestOneTitlePerPage(t *testing.T) {
 	}
 }
 
-func TestOnlyUpgradePageNamesReleases(t *testing.T) {
+func TestOnlyChangelogNamesReleases(t *testing.T) {
 	t.Parallel()
 	var minors []string
 	for _, m := range regexp.MustCompile(`(?m)^## (\d+\.\d+)`).FindAllStringSubmatch(read(t, "CHANGELOG.md"), -1) {
@@ -71,8 +68,8 @@ func TestOnlyUpgradePageNamesReleases(t *testing.T) {
 	all := manual(t)
 	all["README.md"] = read(t, "README.md")
 	for name, text := range all {
-		if found := release.FindAllString(text, -1); (len(found) > 0) != (name == upgradePage) {
-			t.Errorf("%s names the releases %q; they belong in %s alone", name, found, upgradePage)
+		if found := release.FindAllString(text, -1); len(found) > 0 {
+			t.Errorf("%s names the releases %q; they belong in CHANGELOG.md alone", name, found)
 		}
 	}
 }
