@@ -205,7 +205,7 @@ build_eucad() {
 	compile_eucad
 }
 
-# skip_inlining trades a little of the binary's speed for a faster build: see docs/reference/benchmarks.md. The standard
+# skip_inlining trades a little of the binary's speed for a faster build: see docs/develop/performance.md. The standard
 # library and SQLite, where eucad spends most of its time, are compiled as usual. They are not exempted with the pattern
 # "std", because Go 1.27 ignores it for packages that only tests import, and then compiles everything a second time.
 skip_inlining() {
