@@ -2,4 +2,4 @@
 // look, which names nothing uses, and whether docs/reference/actions.md tells what is served.
 package check
 
-//go:generate go test -count=1 -vet=off -run ^TestActionsPage$ . -update
+//go:generate go test -count=1 -vet=off -run ^Test(Actions|Services)Page$ . -update

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"testing"
 
+	"eucad/api/service"
 	"eucad/api/service/empty"
 	"eucad/roles/config"
 	"eucad/roles/config/configtest"
@@ -25,7 +26,7 @@ import (
 	"eucad/store/module/ec2"
 )
 
-var update = flag.Bool("update", false, "write docs/reference/actions.md")
+var update = flag.Bool("update", false, "write docs/reference/actions.md and the figures of services.md")
 
 // TestActionsPage holds docs/reference/actions.md to what the tables of actions and the
 // handlers say; go generate writes it.
@@ -112,10 +113,7 @@ In EC2, IAM and STS, an unsupported action returns ` + "`UnsupportedOperation`" 
 `)
 	bodies := c.bodies()
 	for _, svc := range ask.cloud.FrontEnd().Services() {
-		supported := slices.DeleteFunc(svc.Served(), func(name string) bool {
-			_, listsNothing := empty.Find(svc.ID, name)
-			return listsNothing
-		})
+		supported := supportedActions(svc)
 		if svc.Streaming != nil {
 			writeS3(t, &b, c, supported)
 			continue
@@ -156,6 +154,14 @@ In EC2, IAM and STS, an unsupported action returns ` + "`UnsupportedOperation`" 
 		}
 	}
 	return b.Bytes()
+}
+
+// supportedActions leaves out the listings that are always empty.
+func supportedActions(svc service.Service) []string {
+	return slices.DeleteFunc(svc.Served(), func(name string) bool {
+		_, listsNothing := empty.Find(svc.ID, name)
+		return listsNothing
+	})
 }
 
 // writeS3 lists S3 and S3 Control, which one service serves. Both have the operations on public access blocks.
