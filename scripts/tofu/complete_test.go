@@ -51,25 +51,6 @@ func TestEveryTypeIsTested(t *testing.T) {
 	}
 }
 
-// The manual lists exactly the tested types, with † after those that the provider cannot import.
-func TestManualListsTypes(t *testing.T) {
-	t.Parallel()
-	found := findAll(t, page, "(?m)(`aws_\\w+`†?)(?:,|$)")
-	for _, name := range slices.Sorted(maps.Keys(resourceTypes)) {
-		entry := "`" + name + "`"
-		if resourceTypes[name].importID == notImportable {
-			entry += "†"
-		}
-		if !found[entry] {
-			t.Errorf("the list of resource types in %s lacks %s", page, entry)
-		}
-		delete(found, entry)
-	}
-	for entry := range found {
-		t.Errorf("resourceTypes lacks %s, which is in %s", entry, page)
-	}
-}
-
 func servedActions(t *testing.T) (actions []string) {
 	o := sim.Options{Config: configtest.WithoutBackups()}
 	o.Config.Dir = t.TempDir()

@@ -5,3 +5,5 @@
 // scripts/test tools installs the tools in build/opentofu. EUCAD_SLOW runs every configuration, and
 // EUCAD_BINARY names a binary to test instead of building one.
 package tofu
+
+//go:generate go test -count=1 -vet=off -run ^TestTypesPage$ . -update
