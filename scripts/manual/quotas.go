@@ -40,7 +40,7 @@ func quotasPage() string {
 		}
 	}
 	writeQuotas(&b, "Records of all services", charge.Quotas(), false)
-	b.WriteString("\nSome services have another code for these. See [Records](../operate/throttling.md#records).\n")
+	b.WriteString("\nSome services have another code for these. See [Records](throttling.md#records).\n")
 	return b.String()
 }
 
