@@ -1,7 +1,7 @@
 package main
 
 var operateHowTos = []howTo{
-	{page: "docs/operate/repair.md", before: "start_cloud", want: `Found nothing to drop`},
+	{page: "docs/operate/repair.md", before: "start_cloud", want: `^ok .*1 image.*Found nothing to drop`},
 	{page: "docs/operate/accounts.md", before: "start_cloud", after: "eucad account list | grep -c alice || true",
 		want: `vcpus +64 .*\n0\n$`},
 	{page: "docs/operate/backup.md", before: preparedShell + "; launch",
@@ -16,6 +16,5 @@ var operateHowTos = []howTo{
 		after: "eucad restore --confirm --yes || true; call DescribeImages", // the log's first backup may have been cut off
 		want:  `(Restored.*){2}<name>empty<`},
 	{page: "docs/operate/restore-one.md", before: preparedShell, want: `Restored the secret .*\ncorrect horse\n`},
-	{page: "docs/operate/troubleshooting.md", before: "start_cloud", want: `^ok .*1 image`},
 	{page: "docs/operate/usage.md", before: "start_cloud; launch", want: `EUR.*BoxUsage:t3\.micro.*admission +95% .*EUR`},
 }
