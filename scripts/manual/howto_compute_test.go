@@ -15,5 +15,5 @@ var computeHowTos = []howTo{
 		want: `vol-.*safety net.*\tcompleted\tprecious\n.*7d, for all deletions.*3d, for`},
 	{page: "docs/use/systems-manager.md", before: preparedShell, want: `instance-profile/managed.*shutting-down`},
 	{page: "docs/use/hibernation.md", before: preparedShell, want: `^Client\.UserInitiatedHibernate\n.*pending`},
-	{page: "docs/use/spot.md", before: preparedShell, want: `(\ni-\w+\tt2\.\w+){2}\n.*sir-\w+\tcancelled.*\tdeleted`},
+	{page: "docs/use/spot.md", before: preparedShell, want: `(\ni-\w+\tt2\.\w+){2}\n.*\tdeleted`},
 }

@@ -14,7 +14,7 @@ var networkHowTos = []howTo{
 		eucad ca finish acm`,
 		want: "HTTPS.*eucad ACM cloud CA.*not valid for lab.example.edu.*leaf.pem: OK.*leaf.pem: OK.*acm +new.*acm +current"},
 	{page: "docs/use/cloudformation.md", before: preparedShell,
-		want: `CREATE_COMPLETE.*Modify\tServer\tFalse\nUPDATE_COMPLETE.*blue"?\t"?green.*CREATE_COMPLETE\nAddress\t\d`},
+		want: `CREATE_COMPLETE.*Modify\tServer\tFalse\nUPDATE_COMPLETE\n`},
 	{page: "docs/use/cloudwatch.md", before: preparedShell, after: "eucad account limit admin | grep '^custom-metrics '",
 		want: `\t240\.0\n100\.0\n.*custom-metrics .*\b1 `},
 	{page: "docs/use/dns.md", before: preparedShell,

@@ -33,6 +33,7 @@ var examples = strings.NewReplacer(
 	"node1", "$node",
 	"/mnt/backups/eucad-20261218T053000Z.backup", "$(newest_backup $PWD/mnt/backups)",
 	"/var/lib/eucad/backups/eucad-20261218T053000Z.backup", "$(newest_backup $PWD/var/lib/eucad/backups)",
+	"docs/examples/", "$EXAMPLES/",
 	"/etc/eucad/", "$PWD/etc/eucad/",
 	"/mnt/", "$PWD/mnt/",
 	"/srv/", "$PWD/srv/",
@@ -120,6 +121,10 @@ func run(t *testing.T, eucad, script string) string {
 		t.Fatal(err)
 	}
 	defer log.Close()
+	exampleDir, err := filepath.Abs(root + "docs/examples")
+	if err != nil {
+		t.Fatal(err)
+	}
 
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
@@ -127,7 +132,7 @@ func run(t *testing.T, eucad, script string) string {
 		"bash", "-c", script)
 	cmd.Dir, cmd.Stderr = dir, log
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "EUCAD=" + eucad, "LOG=" + log.Name(),
-		"AWS_PAGER=", "AWS_EC2_METADATA_DISABLED=true"}
+		"EXAMPLES=" + exampleDir, "AWS_PAGER=", "AWS_EC2_METADATA_DISABLED=true"}
 	out, err := cmd.Output()
 	if err != nil {
 		stderr, _ := os.ReadFile(log.Name())
