@@ -19,7 +19,7 @@ import (
 //go:embed catalog.json
 var builtIn string
 
-// A Catalog is the content of a catalog file; docs/use/images.md describes the format.
+// A Catalog is the content of a catalog file; docs/reference/images.md describes the format.
 type Catalog struct {
 	Images []Entry `json:"images"`
 }
