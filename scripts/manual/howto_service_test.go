@@ -17,7 +17,8 @@ var serviceHowTos = []howTo{
 		want: `second-password\nfirst-password\n.*/shop/db/password\sexample.*my secret\n.*has the default key policy`},
 	{page: "docs/use/examples.md", before: preparedShell,
 		want: `^(broken-photo\n){2}None\nbroken-photo\nbuild\ttest\nAn error message\n"key":"hello.txt"\nVerified OK\n` +
-			`.*user/intern\nASIA\w+\n.*assumed-role/auditor/audit\n172\.31\.0\.0/16\n.*REST.GET.OBJECT index.html .*` +
-			`/DisplayName\t"?blue"?\t"?green.*\nTopic\tbackend\ni-\w+\n$`},
+			`.*user/example-intern\nASIA\w+\n.*assumed-role/example-auditor/audit\n172\.31\.0\.0/16\n` +
+			`.*REST.GET.OBJECT index.html .*` +
+			`/DisplayName\t"?blue"?\t"?green.*\nTopic\texample-backend\ni-\w+\n$`},
 	{page: "docs/use/tags.md", before: preparedShell, want: `arn:aws:s3:::receipts\narn:aws:sns:\S+:orders`},
 }

@@ -1,10 +1,11 @@
 # shellcheck shell=bash
 # Set failing messages aside. docs/use/examples.md explains how to run this script.
+set -e
 
 # A message that always makes its worker fail would return until it expires. A dead-letter queue keeps it for you to
 # inspect. It must be in the same account, and of the same type, standard or FIFO.
-url=$(aws sqs create-queue --queue-name jobs)
-failed=$(aws sqs create-queue --queue-name jobs-failed)
+url=$(aws sqs create-queue --queue-name example-jobs)
+failed=$(aws sqs create-queue --queue-name example-jobs-failed)
 arn=$(aws sqs get-queue-attributes --queue-url "$failed" --attribute-names QueueArn --query Attributes.QueueArn)
 
 # Allow two receives of each message.

@@ -1,9 +1,10 @@
 # shellcheck shell=bash
 # Deliver only some notifications. docs/use/examples.md explains how to run this script.
+set -e
 
 # Subscribe a queue to a topic.
-topic=$(aws sns create-topic --name news)
-url=$(aws sqs create-queue --queue-name news)
+topic=$(aws sns create-topic --name example-news)
+url=$(aws sqs create-queue --queue-name example-news)
 queue=$(aws sqs get-queue-attributes --queue-url "$url" --attribute-names QueueArn --query Attributes.QueueArn)
 policy='{"Statement": {"Effect": "Allow", "Principal": {"Service": "sns.amazonaws.com"},
   "Action": "sqs:SendMessage", "Resource": "'"$queue"'",

@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 # Sign a file. docs/use/examples.md explains how to run this script.
+set -e
 
 # Create a signing key, and save its public half.
 signer=$(aws kms create-key --key-spec ECC_NIST_P256 --key-usage SIGN_VERIFY --query KeyMetadata.KeyId)

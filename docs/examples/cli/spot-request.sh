@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 # Wait for capacity with a Spot request. docs/use/examples.md explains how to run this script.
+set -e
 
 # A persistent request also replaces its instance after an interruption.
 request=$(aws ec2 request-spot-instances --type persistent --query 'SpotInstanceRequests[0].SpotInstanceRequestId' \
