@@ -335,10 +335,10 @@ func (n *Need) short(c *Choice) error {
 	case c.count[onlyParavirtual] > 0:
 		return n.insufficient("the nodes in service run paravirtual images only",
 			" The hosts in service run paravirtual images only.")
-	case n.Arch != "":
+	case c.count[otherArch] > 0:
 		return n.insufficient("no node with architecture "+n.Arch+" is in service", "")
 	}
-	return n.insufficient("no node is in service", "")
+	return n.insufficient(c.whyNoCandidate(), "")
 }
 
 // insufficient returns the Fault of a need that no node meets, with what the operator and
@@ -404,4 +404,13 @@ func (f Fleet) Room(zone string, t cloud.Type) (free, most int) {
 		}
 	}
 	return free, most
+}
+
+// whyNoCandidate explains a failure that has nothing to do with the need. The fleet of an instance that is to move
+// lacks its own node.
+func (c *Choice) whyNoCandidate() string {
+	if c.count[isCordoned]+c.count[isLost] > 0 {
+		return "all nodes that could take it are cordoned or lost"
+	}
+	return "the zone has no other node"
 }
