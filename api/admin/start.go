@@ -17,17 +17,22 @@ var dirSetting = regexp.MustCompile(`(?m)^EUCAD_DIR=["']?([^"'\n]*)`)
 // StartAdvice says how to start the eucad of a state directory with the settings that it had.
 func StartAdvice(dir string) string { return startAdvice(filepath.Clean(dir), serviceConf) }
 
+// IsTrial reports whether scripts/up has created the cloud in a state directory.
+func IsTrial(dir string) bool { return hasFile(dir, "up.env") || hasFile(dir, "first-key.pem") }
+
+func hasFile(dir, name string) bool {
+	_, err := os.Stat(filepath.Join(dir, name))
+	return err == nil
+}
+
 func startAdvice(dir, confFile string) string {
-	has := func(name string) bool {
-		_, err := os.Stat(filepath.Join(dir, name))
-		return err == nil
-	}
+	has := func(name string) bool { return hasFile(dir, name) }
 	conf, _ := os.ReadFile(confFile) // only the package has one
 	serviceDir := defaultDir
 	if m := dirSetting.FindSubmatch(conf); m != nil {
 		serviceDir = filepath.Clean(cmp.Or(string(m[1]), defaultDir))
 	}
-	service, trial := conf != nil && dir == serviceDir, has("up.env") || has("first-key.pem")
+	service, trial := conf != nil && dir == serviceDir, IsTrial(dir)
 	used := has("name") || has("eucad.db.key")
 	switch {
 	case trial && dir == defaultDir:

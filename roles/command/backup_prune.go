@@ -2,7 +2,10 @@ package command
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -18,12 +21,14 @@ func backupListCommand() *cli.Command {
 		ArgsUsage: "[DIRECTORY|s3://BUCKET/PREFIX]",
 		Flags:     []cli.Flag{backupKeyFlag(), jsonFlag()},
 		Action: func(ctx context.Context, c *cli.Command) error {
+			var all []backup.Entry
 			place, err := backupLocation(c)
-			if err != nil {
-				return err
+			if err == nil {
+				all, err = backup.Entries(ctx, dir(c), place, c.String("key"))
 			}
-			all, err := backup.Entries(ctx, dir(c), place, c.String("key"))
-			if err != nil {
+			if errors.Is(err, errNoBackupYet) {
+				warn(c, "%v", err)
+			} else if err != nil {
 				return err
 			}
 			if c.Bool("json") {
@@ -39,12 +44,21 @@ func backupListCommand() *cli.Command {
 	}
 }
 
+var errNoBackupYet = errors.New("there is no backup yet")
+
 // backupLocation returns the command's argument, or else the directory of the hourly backups.
 func backupLocation(c *cli.Command) (string, error) {
 	if c.Args().Present() {
 		return argument(c)
 	}
-	return filepath.Join(dir(c), backup.Dir), nil
+	if _, err := os.Stat(dir(c)); err != nil {
+		return "", fmt.Errorf("cannot read the state directory; name the front end's with --dir: %w", err)
+	}
+	place := filepath.Join(dir(c), backup.Dir)
+	if _, err := os.Stat(place); errors.Is(err, fs.ErrNotExist) {
+		return "", fmt.Errorf("%w in %s; on the front end, eucad backup makes one now", errNoBackupYet, place)
+	}
+	return place, nil
 }
 
 func backupPruneCommand() *cli.Command {

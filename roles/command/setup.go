@@ -15,6 +15,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"eucad/api/admin"
 	"eucad/roles/command/deploy"
 	"eucad/roles/config"
 	"eucad/store"
@@ -42,6 +43,10 @@ func setupCommand() *cli.Command {
 
 func setUp(ctx context.Context, c *cli.Command) error {
 	was, err := deploy.ReadConf()
+	if errors.Is(err, fs.ErrNotExist) && admin.IsTrial(dir(c)) {
+		return errors.New("this is a trial cloud, which has no service to set up; to change its options, run: " +
+			"EUCAD_FLAGS='OPTIONS' scripts/up --restart")
+	}
 	if err != nil {
 		return fmt.Errorf("eucad setup needs root and the installed eucad package: %w", err)
 	}

@@ -57,7 +57,7 @@ func Doctor(ctx context.Context, c config.Config) []admin.Finding {
 		{[]string{"frontend", "node"}, lookAtTools},
 		{[]string{"cluster", "node"}, lookAtKernel},
 		{[]string{"node"}, func(say func(bool, string, string)) { lookAtHypervisor(ctx, say) }},
-		{[]string{"node"}, func(say func(bool, string, string)) { lookAtLibvirt(ctx, c, say) }},
+		{[]string{"node"}, func(say func(bool, string, string)) { lookAtLibvirt(ctx, c, say, &out) }},
 	} {
 		has := func(role string) bool { return role == "all" || slices.Contains(need.roles, role) }
 		if c.Hypervisor != "sim" && (len(c.Roles) == 0 || slices.ContainsFunc(c.Roles, has)) {
@@ -173,7 +173,7 @@ func mayOpen(name string, st *syscall.Stat_t) bool {
 	return err == nil && slices.Contains(groups, strconv.Itoa(int(st.Gid)))
 }
 
-func lookAtLibvirt(ctx context.Context, c config.Config, say func(bool, string, string)) {
+func lookAtLibvirt(ctx context.Context, c config.Config, say func(bool, string, string), found *[]admin.Finding) {
 	scratch, err := os.MkdirTemp("", "eucad-doctor") // a doctor leaves nothing in the patient
 	if err != nil {
 		say(false, "can create temporary files: "+err.Error(), "check the permissions of "+os.TempDir())
@@ -199,8 +199,17 @@ func lookAtLibvirt(ctx context.Context, c config.Config, say func(bool, string, 
 	case host.Warning != "" && libvirt.OnXen():
 		say(false, host.Warning, "")
 	case host.Warning != "":
-		say(false, host.Warning, "this affects only speed; on a CPU with vmx or svm, load kvm_intel or kvm_amd")
+		*found = append(*found, emulationFinding(host.Warning, c.Dir, "/dev/kvm"))
 	}
+}
+
+// emulationFinding is only a note on a trial cloud, and on a host without the KVM device. If an installed host has the
+// device and libvirt does not use it, something is broken.
+func emulationFinding(warning, dir, device string) admin.Finding {
+	_, err := os.Stat(device)
+	allowed := errors.Is(err, fs.ErrNotExist) || admin.IsTrial(dir)
+	return admin.Finding{OK: allowed, Note: allowed, What: "node: " + warning,
+		Fix: "this affects only speed; on a CPU with vmx or svm, load kvm_intel or kvm_amd"}
 }
 
 func lookAtDir(c config.Config, say func(bool, string, string)) {

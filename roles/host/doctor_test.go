@@ -55,3 +55,23 @@ func TestDoctorWithoutLibvirt(t *testing.T) {
 		t.Errorf("wrong is %q; want the row, and libvirtd", bad)
 	}
 }
+
+func TestEmulationIsOnlyANote(t *testing.T) {
+	t.Parallel()
+	installed, trial := t.TempDir(), t.TempDir()
+	if err := os.WriteFile(filepath.Join(trial, "up.env"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		name, dir, device string
+		note              bool
+	}{
+		{"no device", installed, filepath.Join(installed, "kvm"), true},
+		{"trial cloud", trial, os.DevNull, true},
+		{"unused device", installed, os.DevNull, false},
+	} {
+		if f := emulationFinding("slow", tt.dir, tt.device); f.OK != tt.note || f.Note != tt.note || f.Fix == "" {
+			t.Errorf("%s: %+v, want a note = %t", tt.name, f, tt.note)
+		}
+	}
+}

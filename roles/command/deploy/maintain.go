@@ -91,8 +91,7 @@ func (m *maintenance) open(ctx context.Context) (end func(), err error) {
 		})
 	}
 	if e, ok := errors.AsType[*admin.Error](err); ok && e.Code == admin.SingleHost {
-		return nil, errors.New("the cloud is simulated or has no other host for the guests; just run the command and " +
-			"reboot, or see docs/install/grow.md")
+		return nil, m.refuseSingleHost(ctx)
 	}
 	if err != nil {
 		return nil, err
@@ -111,6 +110,19 @@ func (m *maintenance) open(ctx context.Context) (end func(), err error) {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return func() { unlock(); lock.Close() }, nil
+}
+
+// refuseSingleHost says why a cloud that accepts no other hosts cannot be maintained node by node.
+func (m *maintenance) refuseSingleHost(ctx context.Context) error {
+	var nodes []admin.Node
+	if err := m.api.Call(ctx, "GET", "/nodes", &nodes); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Kind == "sim" }) {
+		return errors.New("simulated nodes have no hosts to maintain; to rehearse the moves, use eucad node drain")
+	}
+	return errors.New("this cloud has only one host, and even --allow-outage needs a second one; run the command " +
+		"and reboot the host yourself (docs/operate/restarts.md), or add a host (docs/install/grow.md)")
 }
 
 // start checks all nodes before it records them.
