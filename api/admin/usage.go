@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"regexp"
 	"time"
@@ -9,10 +10,17 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
+	"eucad/store/module/formername"
 )
 
+// A UsageReport has a deleted account under its ID, because a newer account may have its name.
+type UsageReport struct {
+	*usage.Report
+	DeletedAccounts map[string]string `json:"deleted_accounts,omitempty"` // their former names, by ID
+}
+
 // usage answers GET /usage with the parameters from, to, by, account and prices.
-func (s *Server) usage(r *http.Request) (*usage.Report, error) {
+func (s *Server) usage(r *http.Request) (*UsageReport, error) {
 	from, to, err := period(r)
 	if err != nil {
 		return nil, err
@@ -34,12 +42,36 @@ func (s *Server) usage(r *http.Request) (*usage.Report, error) {
 	if err != nil {
 		return nil, err
 	}
+	deleted := map[string]bool{}
 	err = s.DB.Usage(r.Context(), account, from.Truncate(time.Hour), to.Truncate(time.Hour), func(u usage.Use) {
+		if u.Account != "" && names[u.Account] == "" {
+			deleted[u.Account] = true
+		}
 		u.Account = names.of(u.Account)
 		report.Add(u)
 	})
+	if err != nil {
+		return nil, err
+	}
 	report.Sort()
-	return report, err
+	former, err := s.formerNames(r.Context(), deleted)
+	return &UsageReport{report, former}, err
+}
+
+func (s *Server) formerNames(ctx context.Context, deleted map[string]bool) (map[string]string, error) {
+	all := map[string]string{}
+	return all, s.DB.Read(ctx, func(rx store.Rx) error {
+		for id := range deleted {
+			name, err := formername.Of(ctx, rx, id)
+			if err != nil {
+				return err
+			}
+			if name != "" {
+				all[id] = name
+			}
+		}
+		return nil
+	})
 }
 
 var idForm = regexp.MustCompile(`^([0-9]{12})?$`)

@@ -267,6 +267,10 @@ func TestDeleteAccount(t *testing.T) {
 			t.Errorf("account delete says %q, want %q", out, want)
 		}
 	}
+	id := c.cred.Account
+	c.prints("usage", "^"+id+` \(was alice\) `)
+	c.prints("usage --by account", "^"+id+" instance running")
+	c.prints("usage --json", `"`+id+`": "alice"`)
 	launch("bob")
 	if out := c.eucad("account", "delete", "--now", "--yes", "--no-wait", "bob"); !strings.Contains(out, "is deleting") {
 		t.Errorf("account delete --no-wait says %q", out)

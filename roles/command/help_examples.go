@@ -6,7 +6,7 @@ import (
 	"github.com/urfave/cli/v3"
 )
 
-// examples end the descriptions of the main commands. TestHelpExamples in scripts/manual checks them.
+// examples end the descriptions of eucad and its main commands. TestHelpExamples in scripts/manual checks them.
 var examples = []struct{ command, lines string }{
 	{"eucad", `
    eucad sim                          # start a simulated cloud; needs no root
@@ -76,6 +76,8 @@ var examples = []struct{ command, lines string }{
    eucad upgrade eucad_VERSION_amd64.deb
    eucad upgrade --rollback`},
 	{"eucad usage", `
+   eucad usage                # one row for each account
+   eucad usage --by account   # one row for each of their resource types and states
    eucad usage --by account,type
    eucad usage --from 2026-11 --to 2026-12 --by account,tag:team --csv`},
 	{"eucad pool", `

@@ -39,7 +39,7 @@ func newTenant(t *testing.T, args ...string) tenant {
 		"&TagSpecification.1.Tag.1.Value=%3Dred&ImageId=" +
 		strings.TrimSpace(c.eucad("image", "import", "command.go", "--name", "any", "--public")))
 	c.id = instanceID.FindStringSubmatch(body)[1]
-	c.until(func() bool { return strings.Contains(c.eucad("usage"), "running") })
+	c.until(func() bool { return strings.Contains(c.eucad("usage", "--by", "account"), "running") })
 	return c
 }
 
@@ -132,10 +132,13 @@ func TestUsage(t *testing.T) {
 	c.s3("GET", "hers/file", "")
 	c.stop()
 	c.start()
-	c.prints("usage --from 2h", `(?s)^admin snapshot.*^alice address in-use.*s3-requests write 2 requests 0 4$.*`+
-		`s3-storage.*s3-traffic in 0.001 GiB.*s3-traffic out 0.001 GiB.*vcpu.*volume`)
+	c.prints("usage --from 2h --by account", `(?s)^admin snapshot.*^alice address in-use.*`+
+		`s3-requests write 2 requests 0 4$.*s3-storage.*s3-traffic in 0.001 GiB.*s3-traffic out 0.001 GiB.*vcpu.*volume`)
 	c.prints("usage --from 2h --csv --by type,zone,tag,tag:team --account alice",
 		`^t2.nano,eucad-1a,team==red,'=red,instance,running,0\.`)
+	c.prints("usage --from 2h", `\AACCOUNT INSTANCE-HOURS .* COST USD\nadmin 0 0 0 \S+ 0 0\nalice( \S+){4} 0.002 6\n\z`)
+	c.prints("usage --from 2h --account alice", `^alice instance running`)
+	c.prints("usage --from 2h --csv", `^alice,instance,running`)
 	c.prints("usage --to 2001-01", `USD\n\z`)
 	c.prints("usage --by colour", `not by "colour"`)
 	c.prints("usage --from 01/02/2026", "Invalid time")

@@ -6,14 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v3"
 
+	"eucad/api/admin"
 	"eucad/store/base/inert"
 	"eucad/store/base/textfile"
 	"eucad/store/cloud/usage"
@@ -23,12 +26,14 @@ func usageCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "usage",
 		Usage: "report resource usage and cost",
-		Description: "Usage is recorded per hour. UNSURE is the part that was estimated from an instance's last known\n" +
+		Description: "The table has one row for each account. With --by or --account, and in CSV and JSON, there is\n" +
+			"a row for each resource type and state.\n\n" +
+			"Usage is recorded per hour. UNSURE is the part that was estimated from an instance's last known\n" +
 			"state, because its node was unreachable or the front end was down.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "from", Usage: timeUsage + " (default: this month)"}, toFlag, accountFlag,
-			&cli.StringFlag{Name: "by", Value: "account", Usage: "`COLUMNS` to group by, separated by commas: account, type, " +
-				"zone, market, tag, tag:KEY, hour, day, month"},
+			&cli.StringFlag{Name: "by", Value: "account", Usage: "show the detail, grouped by these comma-separated " +
+				"`COLUMNS`: account, type, zone, market, tag, tag:KEY, hour, day, month"},
 			&cli.StringFlag{Name: "prices", Usage: "JSON `FILE` with prices to use instead of the front end's"},
 			&cli.BoolFlag{Name: "csv", Usage: "print CSV"}, jsonFlag(),
 		},
@@ -53,25 +58,37 @@ func showUsage(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	var written error
-	err := show(ctx, c, "GET", "/usage?"+q.Encode(), func(t table, r usage.Report) {
+	err := show(ctx, c, "GET", "/usage?"+q.Encode(), func(t table, r admin.UsageReport) {
 		for _, w := range r.Warnings {
 			fmt.Fprintln(c.ErrWriter, "warning:", harmless(w, ""))
 		}
-		if c.Bool("csv") {
-			written = writeCSV(c.Writer, usageRows(r, 9))
+		if !c.IsSet("by") && !c.IsSet("account") && !c.Bool("csv") {
+			printUsage(t, summaryRows(r))
 			return
 		}
-		for n, row := range usageRows(r, 4) {
-			cells := make([]any, len(row))
-			for i, cell := range row {
-				if cells[i] = cell; n == 0 {
-					cells[i] = strings.ToUpper(cell)
-				}
-			}
-			t.row(cells...)
+		for _, id := range slices.Sorted(maps.Keys(r.DeletedAccounts)) {
+			warn(c, "note: the deleted account %s was %s", id, r.DeletedAccounts[id])
 		}
+		if c.Bool("csv") {
+			written = writeCSV(c.Writer, usageRows(r.Report, 9))
+			return
+		}
+		printUsage(t, usageRows(r.Report, 4))
 	})
 	return cmp.Or(err, written)
+}
+
+// printUsage prints rows of which the first is the heading.
+func printUsage(t table, rows [][]string) {
+	for n, row := range rows {
+		cells := make([]any, len(row))
+		for i, cell := range row {
+			if cells[i] = cell; n == 0 {
+				cells[i] = strings.ToUpper(cell)
+			}
+		}
+		t.row(cells...)
+	}
 }
 
 // setFile passes the file that a flag names, if it is set, to the front end.
@@ -92,10 +109,8 @@ func setFile(c *cli.Command, q url.Values, flag string) error {
 }
 
 // usageRows returns a report under its heading, with so many digits after the point.
-func usageRows(r usage.Report, digits int) [][]string {
-	number := func(n float64) string {
-		return strings.TrimSuffix(strings.TrimRight(strconv.FormatFloat(n, 'f', digits, 64), "0"), ".")
-	}
+func usageRows(r *usage.Report, digits int) [][]string {
+	number := func(n float64) string { return decimal(n, digits) }
 	rows := [][]string{append(r.By, "what", "state", "amount", "unit", "unsure", "cost "+r.Currency)}
 	for _, x := range r.Rows {
 		rows = append(rows, append(x.Keys, x.What, x.State, number(x.Amount), x.Unit, number(x.Unsure), number(x.Cost)))
@@ -104,6 +119,11 @@ func usageRows(r usage.Report, digits int) [][]string {
 		rows[n] = rows[n][:len(rows[n])-1]
 	}
 	return rows
+}
+
+// decimal rounds a number to so many digits after the point, and drops trailing zeros.
+func decimal(n float64, digits int) string {
+	return strings.TrimSuffix(strings.TrimRight(strconv.FormatFloat(n, 'f', digits, 64), "0"), ".")
 }
 
 func writeCSV(w io.Writer, rows [][]string) error {

@@ -9,6 +9,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
+	"eucad/store/module/formername"
 )
 
 const (
@@ -116,6 +117,9 @@ func applyAccount(ctx context.Context, tx store.Tx, was, next cloud.Account, r *
 			return false, err
 		}
 		slog.Info("account deleted", "account", next.ID)
+		if err := formername.Record(ctx, tx, next); err != nil {
+			return false, err
+		}
 		return false, tx.DeleteAccount(ctx, next)
 	}
 	if !r.ending() {

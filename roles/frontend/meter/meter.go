@@ -24,6 +24,7 @@ import (
 	"eucad/store/cloud/sla"
 	"eucad/store/cloud/usage"
 	"eucad/store/module/elb"
+	"eucad/store/module/formername"
 	"eucad/store/object"
 )
 
@@ -137,10 +138,11 @@ func (b *Books) Pass(ctx context.Context) error {
 	if err != nil || !due {
 		return err
 	}
-	if err = db.RollUpUsage(ctx, b.keep); err == nil {
-		b.rolled = db.Clock().Now()
+	if err := db.RollUpUsage(ctx, b.keep); err != nil {
+		return err
 	}
-	return err
+	b.rolled = db.Clock().Now()
+	return db.Write(ctx, func(tx store.Tx) error { return formername.Prune(ctx, tx, b.keep) })
 }
 
 // Note stores what was counted; with mark the meter's reading, though nothing was.
