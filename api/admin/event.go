@@ -22,6 +22,8 @@ type Change struct {
 	// Kind and ID are the store's. These are for people:
 	Type string `json:"type"`
 	Name string `json:"name"` // the ID, unless users know the resource by a name
+
+	NameTag string `json:"name_tag,omitempty"` // that the resource has now
 }
 
 // Changes are a part of the store's feed.
@@ -30,8 +32,8 @@ type Changes struct {
 	Rev     uint64   `json:"rev"` // to go on after
 }
 
-// changed is what became of a row that has no state.
-const changed = "changed"
+// Changed is what became of a row that has no state.
+const Changed = "changed"
 
 // listEvents answers GET /events with what came after the revision in the parameter after, as far back as is kept.
 // With last=N it returns only the last N events.
@@ -55,11 +57,16 @@ func (s *Server) listEvents(r *http.Request) (out Changes, err error) {
 		all, err1 := linesAt(ctx, rx, revs)
 		names, err2 := namesOf(ctx, rx, all, func(c *store.Change) string { return c.AccountID })
 		named, err3 := resourceNames(ctx, rx, all)
+		owned := make([]Owned, len(all))
+		for at, c := range all {
+			owned[at] = Owned{c.AccountID, c.ID}
+		}
+		tags, err4 := nameTags(ctx, rx, owned)
 		for _, c := range all {
 			out.Changes = append(out.Changes, Change{c.At, names.of(c.AccountID), string(c.Kind), c.ID,
-				cmp.Or(c.Is, changed), resourceType(c), cmp.Or(named[c.ID], nameInID(c), c.ID)})
+				cmp.Or(c.Is, Changed), resourceType(c), cmp.Or(named[c.ID], nameInID(c), c.ID), tags[c.ID]})
 		}
-		return errors.Join(err1, err2, err3)
+		return errors.Join(err1, err2, err3, err4)
 	})
 	return out, err
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"eucad/store"
+	"eucad/store/base/lazy"
 	"eucad/store/module/iam"
 	"eucad/store/module/route53"
 )
@@ -33,6 +34,26 @@ var resourceTypes = map[store.Kind]string{
 
 	"route53_change": "DNS change", "route53_domain": "domain", "route53_health_check": "health check",
 	"route53_record": "DNS record", "route53_status": "health check status", "route53_zone": "hosted zone",
+
+	"elb_health": "target health", "elb_listener": "listener", "elb_load_balancer": "load balancer",
+	"elb_log_source": "load balancer log", "elb_node": "load balancer node", "elb_rule": "listener rule",
+	"elb_target": "target", "elb_target_group": "target group",
+
+	"autoscaling_activity": "scaling activity", "autoscaling_configuration": "launch configuration",
+	"autoscaling_group": "Auto Scaling group", "autoscaling_member": "group member",
+	"autoscaling_policy": "scaling policy", "autoscaling_refresh": "instance refresh",
+	"autoscaling_scheduled_action": "scheduled action",
+
+	"cloudformation_change_set": "change set", "cloudformation_drift": "drift detection",
+	"cloudformation_events": "stack events", "cloudformation_export": "stack export",
+	"cloudformation_import": "stack import", "cloudformation_resource": "stack resource",
+	"cloudformation_signal": "stack signal", "cloudformation_stack": "stack", "cloudformation_version": "stack template",
+
+	"cloudwatch_alarm": "alarm", "cloudwatch_dashboard": "dashboard", "events_bus": "event bus",
+	"events_rule": "event rule", "rbin_setting": "Recycle Bin settings", "pool_set": "volume pools",
+	"ssm_association": "SSM association", "ssm_command": "SSM command", "ssm_document": "SSM document",
+	"ssm_document_version": "SSM document version", "ssm_session": "SSM session",
+	"console_sso_provider": "SSO provider", "console_sso_rule": "SSO rule",
 }
 
 // entityTypes tells IAM's entities apart by the prefix of their IDs, which also works for deleted ones.
@@ -58,15 +79,33 @@ func nameInID(c store.Change) string {
 		_, name, _ := strings.Cut(c.ID, ":secret:")
 		name, _, _ = strings.Cut(name, ":")
 		return name[:max(strings.LastIndex(name, "-"), 0)] // an ARN adds a random suffix
-	case "logs_group":
+	case "logs_group", "logs_policy":
 		_, name, _ := strings.Cut(c.ID, ":log-group:")
 		return name
 	case route53.KindRecord:
 		_, name := route53.ParseRecordID(c.ID)
 		return name
-	case "iam_mfa_device", "iam_oidc_provider":
+	case "iam_mfa_device", "iam_oidc_provider", "cloudformation_export":
 		_, name, _ := strings.Cut(c.ID, "/")
 		return name
+	}
+	return nameInARN(c.ID)
+}
+
+// arnNames captures the parts of an ARN by which its owner knows the resource. The first alternative that fits applies.
+var arnNames = lazy.Regexp(`arn:aws:(?:` + strings.Join([]string{
+	`elasticloadbalancing:.*:(?:loadbalancer|listener|listener-rule)/(?:app|net)/([^/]+)/`,
+	`elasticloadbalancing:.*?:targetgroup/([^/]+)/[0-9a-f]+(.*)`,
+	`autoscaling:.*?Name/([^:]+)(?::\w+Name(/.*))?`,
+	`cloudformation:.*?:\w+/([^/]+)/[-0-9a-f]{36}(.*)`,
+	`(?:sqs|sns):[^:]*:[^:]*:([^:]+)`,
+	`[^:]*:[^:]*:[^:]*:[^:/]+[:/](.+)`,
+}, "|") + `)`)
+
+// nameInARN returns the name in the ARN that an ID contains, or "".
+func nameInARN(id string) string {
+	if parts := arnNames().FindStringSubmatch(id); parts != nil {
+		return strings.Join(parts[1:], "")
 	}
 	return ""
 }

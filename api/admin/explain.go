@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -24,6 +25,9 @@ type Explanation struct {
 	Zone     string  `json:"zone"`
 	Node     string  `json:"node"`
 	Starts   []Start `json:"starts"` // the oldest first; very old ones are forgotten
+
+	Pool      string   `json:"pool,omitempty"`      // of a volume; see poolName
+	Instances []string `json:"instances,omitempty"` // to which a volume is attached
 
 	Group string `json:"group,omitempty"` // the ARN of its Auto Scaling group
 	Stack string `json:"stack,omitempty"` // the ARN of the stack that created it, or its group
@@ -138,11 +142,12 @@ func (s *Server) explainVolume(ctx context.Context, id string) (e Explanation, e
 	}
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
 		v, ok, err := ec2.Volumes.Find(ctx, rx, id)
-		if err == nil && !ok {
-			err = cloud.NotFound(id)
+		if err != nil || !ok {
+			return cmp.Or(err, cloud.NotFound(id))
 		}
+		set, err := ec2.PoolsOf(ctx, rx, v.Zone)
 		e = Explanation{Volume: id, Account: v.AccountID, Type: v.Type, State: string(v.State), Reason: v.Late,
-			Zone: v.Zone, Node: v.Node, Starts: []Start{}}
+			Zone: v.Zone, Node: v.Node, Starts: []Start{}, Pool: poolName(set, &v), Instances: attachedTo(&v)}
 		if v.Move != nil && e.Reason == "" {
 			e.Reason = "its data is moving to another pool: see eucad pool status"
 		}

@@ -70,7 +70,7 @@ func TestExplainVolume(t *testing.T) {
 	}
 	got, err := explain(v.ID)
 	want := Explanation{Volume: v.ID, Account: "a", Type: "gp3", State: "deleting", Reason: v.Late, Zone: "z", Node: "n1",
-		Starts: []Start{}}
+		Starts: []Start{}, Pool: onlyPool}
 	if d := cmp.Diff(want, got); d != "" || err != nil {
 		t.Error(err, d)
 	}

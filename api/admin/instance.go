@@ -64,6 +64,15 @@ func (s *Server) listInstances(r *http.Request) (list []ListedInstance, err erro
 	return list, err
 }
 
+// instanceOwners answers GET /instance-owners with the names of the accounts that have instances.
+func (s *Server) instanceOwners(r *http.Request) (all []string, err error) {
+	err = s.DB.Read(r.Context(), func(rx store.Rx) error {
+		all, err = ec2.InstanceOwners(r.Context(), rx)
+		return err
+	})
+	return all, err
+}
+
 func findInstance(ctx context.Context, rx store.Rx, id string) (cloud.Instance, error) {
 	i, ok, err := ec2.Instances.Find(ctx, rx, id)
 	if err == nil && !ok {

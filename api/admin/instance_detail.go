@@ -21,6 +21,7 @@ type ListedInstance struct {
 	MemoryMiB int               `json:"memory_mib"`
 	Impaired  bool              `json:"impaired,omitempty"`  // its node is unreachable
 	Addresses []netip.Addr      `json:"addresses,omitempty"` // private and public, of all its interfaces
+	PublicIP  netip.Addr        `json:"public_ip,omitzero"`  // that leads to its PrivateIP
 	Tags      map[string]string `json:"tags,omitempty"`
 }
 
@@ -49,12 +50,12 @@ type InstanceVolume struct {
 // listed describes instances.
 func listed(ctx context.Context, rx store.Rx, instances ...cloud.Instance) ([]ListedInstance, error) {
 	names, err1 := namesOf(ctx, rx, instances, ownerOf)
-	addresses, err2 := addressesByInstance(ctx, rx, instances)
+	addresses, public, err2 := addressesByInstance(ctx, rx, instances)
 	tags, err3 := tagsByInstance(ctx, rx, instances)
 	list := make([]ListedInstance, len(instances))
 	for at, i := range instances {
 		list[at] = ListedInstance{Instance: names.instance(i), AccountID: i.AccountID, CPUs: i.CPUs, MemoryMiB: i.MemoryMiB,
-			Impaired: i.Impaired, Addresses: addresses[i.ID], Tags: map[string]string{}}
+			Impaired: i.Impaired, Addresses: addresses[i.ID], PublicIP: public[i.ID], Tags: map[string]string{}}
 		for _, t := range tags[i.ID] {
 			list[at].Tags[t.Key] = t.Value
 		}
@@ -83,19 +84,21 @@ func tagsByInstance(ctx context.Context, rx store.Rx, instances []cloud.Instance
 	return all, nil
 }
 
+// addressesByInstance returns all addresses of instances, and the public one of each primary address.
 func addressesByInstance(
 	ctx context.Context, rx store.Rx, instances []cloud.Instance,
-) (map[string][]netip.Addr, error) {
+) (all map[string][]netip.Addr, primaryPublic map[string]netip.Addr, _ error) {
 	var ids []string
+	primary := map[string]netip.Addr{}
 	for _, i := range instances {
-		ids = append(ids, i.Interfaces...)
+		ids, primary[i.ID] = append(ids, i.Interfaces...), i.PrivateIP
 	}
 	interfaces, err := ec2.Interfaces.Among(ctx, rx, ids)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	public, err := ec2.AddressesOfInterfaces(ctx, rx, ids)
-	all := map[string][]netip.Addr{}
+	all, primaryPublic = map[string][]netip.Addr{}, map[string]netip.Addr{}
 	for _, id := range ids {
 		n := interfaces[id]
 		if n == nil {
@@ -105,10 +108,13 @@ func addressesByInstance(
 		own := slices.Concat(all[n.InstanceID], []netip.Addr{n.PrivateIP}, n.Secondary, n.IPv6)
 		for _, a := range public[id] {
 			own = append(own, a.IP)
+			if a.PrivateIP == primary[n.InstanceID] {
+				primaryPublic[n.InstanceID] = a.IP
+			}
 		}
 		all[n.InstanceID] = slices.DeleteFunc(own, func(a netip.Addr) bool { return !a.IsValid() })
 	}
-	return all, err
+	return all, primaryPublic, err
 }
 
 // getInstance answers GET /instances/{id}.

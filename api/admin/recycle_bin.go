@@ -36,6 +36,8 @@ type BinEntry struct {
 	Missing  bool      `json:"missing"` // its data is
 	Entered  time.Time `json:"entered"`
 	Expires  time.Time `json:"expires,omitzero"` // zero if only the operator can purge it
+
+	ImageName string `json:"image_name,omitempty"`
 }
 
 func (s *Server) handleRecycleBin(mux *http.ServeMux) {
@@ -101,6 +103,11 @@ func (s *Server) binEntries(r *http.Request) (out []BinEntry, err error) {
 				Missing: !e.Missing.IsZero() || e.State == cloud.SnapshotError}
 			if err == nil && !e.Recycled.Unconfirmed {
 				entry.Expires, err = e.Exit(ctx, rx)
+			}
+			if err == nil && store.Kind(cloud.ResourceType(e.ID)) == ec2.KindImage {
+				var m cloud.Image
+				m, _, err = ec2.Images.Find(ctx, rx, e.ID)
+				entry.ImageName = m.Name
 			}
 			if !e.Purged() {
 				out = append(out, entry)

@@ -51,7 +51,8 @@ func changeDomain(method, done string) cli.ActionFunc {
 		}
 		fmt.Fprintf(c.Writer, done, domain, account)
 		for _, z := range zones {
-			fmt.Fprintf(c.Writer, "zone %s (%s) of account %s is answered %s\n", z.Name, z.ID, z.Account, z.Answered)
+			fmt.Fprintf(c.Writer, "zone %s (%s) of account %s is answered %s\n", z.Name, z.ID,
+				accountText(ctx, c, z.Account), z.Answered)
 		}
 		return printDomainNotes(ctx, c, domain)
 	}

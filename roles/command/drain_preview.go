@@ -20,9 +20,10 @@ func drainOrPreview(ctx context.Context, c *cli.Command) error {
 	}
 	path := "/nodes/" + url.PathEscape(name) + "/drain/preview?" + given(c, "stop", "restart", "live").Encode()
 	return show(ctx, c, "GET", path, func(t table, steps []cloud.DrainStep) {
-		t.row("ID", "ACCOUNT", "WOULD", "TO", "WHY")
+		n := lookUpNames(ctx, c, steps, func(s cloud.DrainStep) (string, string) { return s.Account, s.ID })
+		t.row("ID", "ACCOUNT", "WOULD", "TO", "NAME", "WHY")
 		for _, s := range steps {
-			t.row(s.ID, s.Account, s.Action, s.To, s.Why)
+			t.row(s.ID, n.account(s.Account), s.Action, s.To, n.resource(s.ID), s.Why)
 		}
 	})
 }

@@ -35,8 +35,7 @@ func showEvents(ctx context.Context, c *cli.Command) error {
 				writeJSON(c.Writer, e, "")
 				continue
 			}
-			fmt.Fprintf(c.Writer, "%s  %-12s  %-14s  %-26s  %s\n", e.At.Format(time.DateTime), orDash(e.Account), e.Kind,
-				harmless(e.ID, ""), harmless(e.Is, ""))
+			fmt.Fprintln(c.Writer, eventLine(e))
 		}
 		if !c.Bool("follow") || !clock.Sleep(ctx, clock.System, followEvery) {
 			return nil
@@ -46,6 +45,19 @@ func showEvents(ctx context.Context, c *cli.Command) error {
 			fmt.Fprintln(c.ErrWriter, "waiting for eucad:", err)
 		}
 	}
+}
+
+// eventLine has fixed columns, because --follow cannot know the later lines.
+func eventLine(e admin.Change) string {
+	name, is := e.Name, e.Is
+	if e.NameTag != "" {
+		name += " (" + shortName(e.NameTag) + ")"
+	}
+	if is == admin.Changed { // the store does not tell the first write of such a resource from a later one
+		is = "created or updated"
+	}
+	return harmless(fmt.Sprintf("%s  %-12s  %-22s  %-36s  %s", e.At.Format(time.DateTime), orDash(e.Account), e.Type,
+		name, is), "")
 }
 
 // A feed is the store's, as far as it was read.

@@ -63,10 +63,12 @@ func explain(ctx context.Context, c *cli.Command) error {
 	if e.Node != "" {
 		state += " on node " + e.Node
 	}
-	fmt.Fprintf(out, "%s (%s) of account %s is %s in %s\n", e.Instance+e.Volume, e.Type, e.Account, state, e.Zone)
+	fmt.Fprintf(out, "%s (%s) of account %s is %s in %s\n", e.Instance+e.Volume, e.Type,
+		accountText(ctx, c, e.Account), state, e.Zone)
 	if e.Reason != "" {
 		fmt.Fprintln(out, harmless(e.Reason, ""))
 	}
+	printRelations(ctx, c, &e)
 	printOwners(out, e.Group, e.Stack)
 	for _, s := range e.Starts {
 		if err := printStart(out, s); err != nil {
@@ -78,6 +80,25 @@ func explain(ctx context.Context, c *cli.Command) error {
 		fmt.Fprintf(out, "\nSession Manager and Run Command cannot reach it:\n  %s\n", strings.Join(e.SystemsManager, "\n  "))
 	}
 	return nil
+}
+
+// printRelations prints the name of an instance or volume, and the pool and instances of a volume.
+func printRelations(ctx context.Context, c *cli.Command, e *admin.Explanation) {
+	id := e.Instance + e.Volume
+	ids := append([]string{id}, e.Instances...)
+	n := lookUpNames(ctx, c, ids, func(id string) (string, string) { return e.Account, id })
+	if name := n.Resources[id]; name != "" {
+		printReasons(c.Writer, "", "Its name is "+name+".")
+	}
+	if e.Pool != "" {
+		printReasons(c.Writer, "", "Its pool is "+e.Pool+".")
+	}
+	for _, instance := range e.Instances {
+		if name := n.resource(instance); name != "" {
+			instance += " (" + name + ")"
+		}
+		printReasons(c.Writer, "", "It is attached to "+instance+".")
+	}
 }
 
 func printStart(out io.Writer, s admin.Start) error {
@@ -158,8 +179,8 @@ func explainRequest(ctx context.Context, c *cli.Command, id string) error {
 	if e.Error != "" {
 		outcome = "failed with " + e.Error
 	}
-	lines := []string{fmt.Sprintf("%s by account %s at %s %s", e.Name, cmp.Or(e.Who.Account, "unknown"),
-		e.Time.Format("2006-01-02 15:04:05 MST"), outcome)}
+	lines := []string{fmt.Sprintf("%s by account %s at %s %s", e.Name,
+		cmp.Or(accountText(ctx, c, e.Who.Account), "unknown"), e.Time.Format("2006-01-02 15:04:05 MST"), outcome)}
 	if e.Who.Principal() != "" {
 		lines = append(lines, "Caller: "+e.Who.ARN)
 	}

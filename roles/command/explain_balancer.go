@@ -23,11 +23,11 @@ func explainBalancer(ctx context.Context, c *cli.Command, name string) error {
 	if c.Bool("json") {
 		return printJSON(c, e)
 	}
-	out := c.Writer
+	out, account := c.Writer, accountText(ctx, c, e.Account)
 	if e.Balancer == "" {
-		fmt.Fprintf(out, "No load balancer of account %s uses this target group.\n", e.Account)
+		fmt.Fprintf(out, "No load balancer of account %s uses this target group.\n", account)
 	} else {
-		fmt.Fprintf(out, "%s of account %s is %s\n", resourceOf(e.Balancer), e.Account, e.State)
+		fmt.Fprintf(out, "%s of account %s is %s\n", resourceOf(e.Balancer), account, e.State)
 		printProblems(out, &e)
 		fmt.Fprintf(out, "%s resolves to %s\n\n", e.DNSName, strings.Trim(fmt.Sprint(e.Addrs), "[]"))
 	}

@@ -22,9 +22,9 @@ func explainOwner(ctx context.Context, c *cli.Command, name string) error {
 	case c.Bool("json"):
 		return printJSON(c, e)
 	case e.Stack != nil:
-		printStack(c.Writer, e.Stack)
+		printStack(c.Writer, e.Stack, accountText(ctx, c, e.Stack.Account))
 	default:
-		printGroup(c.Writer, e.Group)
+		printGroup(c.Writer, e.Group, accountText(ctx, c, e.Group.Account))
 	}
 	return nil
 }
@@ -39,8 +39,8 @@ func printOwners(out io.Writer, group, stack string) {
 	}
 }
 
-func printStack(out io.Writer, s *admin.StackExplanation) {
-	fmt.Fprintf(out, "The stack %s of account %s is %s\n", s.Name, s.Account, s.Status)
+func printStack(out io.Writer, s *admin.StackExplanation, account string) {
+	fmt.Fprintf(out, "The stack %s of account %s is %s\n", s.Name, account, s.Status)
 	printReasons(out, "", s.Reason)
 	printOwners(out, "", s.Parent)
 	printResource := func(r *admin.StackResource) {
@@ -65,10 +65,10 @@ func printStack(out io.Writer, s *admin.StackExplanation) {
 	}
 }
 
-func printGroup(out io.Writer, g *admin.GroupExplanation) {
+func printGroup(out io.Writer, g *admin.GroupExplanation, account string) {
 	const layout = "2006-01-02 15:04:05 MST"
 	fmt.Fprintf(out, "The Auto Scaling group %s of account %s has %d of %d in service (minimum %d, maximum %d)\n",
-		harmless(g.Name, ""), g.Account, g.InService, g.Desired, g.Min, g.Max)
+		harmless(g.Name, ""), account, g.InService, g.Desired, g.Min, g.Max)
 	printOwners(out, "", g.Stack)
 	if g.Deleting {
 		fmt.Fprintln(out, "It is being deleted.")

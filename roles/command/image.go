@@ -134,10 +134,11 @@ func listImages(ctx context.Context, c *cli.Command) error {
 		route += "?accounts=true"
 	}
 	return show(ctx, c, "GET", route, func(t table, all []admin.PublishedImage) {
+		n := lookUpNames(ctx, c, all, func(m admin.PublishedImage) (string, string) { return m.AccountID, "" })
 		t.row("IMAGE", "OWNER", "ALIAS", "CREATED", "NAME", "PARAMETERS")
 		for _, m := range all {
-			t.row(m.ID, cmp.Or(m.Vendor.ID, m.AccountID), m.Vendor.Alias, m.Created.Format(time.DateOnly), m.Name,
-				strings.Join(m.Parameters, " "))
+			t.row(m.ID, cmp.Or(m.Vendor.ID, n.account(m.AccountID)), m.Vendor.Alias, m.Created.Format(time.DateOnly),
+				m.Name, strings.Join(m.Parameters, " "))
 		}
 	})
 }

@@ -223,7 +223,7 @@ func TestPullFromMirror(t *testing.T) {
 func TestImageListHasPlainImports(t *testing.T) {
 	c := newCloud(t)
 	ami := c.image()
-	c.prints("image list", ami+` \d{12} `)
+	c.prints("image list", ami+` admin `)
 	c.prints("image list --json --all", ami)
 	if got := c.eucad("image", "list", "--json"); strings.Contains(got, ami) {
 		t.Errorf("an account's image is listed as published:\n%s", got)

@@ -3,18 +3,22 @@ package command
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v3"
 
 	"eucad/api/admin"
+	"eucad/store/cloud"
 )
 
 func instancesCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "instances",
-		Usage: "list instances with their owners and nodes",
+		Name:        "instances",
+		Usage:       "list instances with their names, owners and nodes",
+		Description: "The table leaves out terminated instances, unless you pass --state terminated. --json has them.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "all-accounts", Aliases: []string{"A"}, Usage: "list the instances of all accounts, not only " +
 				"admin's"},
@@ -22,22 +26,38 @@ func instancesCommand() *cli.Command {
 			&cli.StringFlag{Name: "node", Usage: "list the instances of all accounts on node `NAME`"},
 			&cli.StringFlag{Name: "state", Usage: "list only instances in `STATE`, such as running or stopped"}, jsonFlag(),
 		},
-		Action: func(ctx context.Context, c *cli.Command) error {
-			q := given(c, "account", "node", "state")
-			if !c.Bool("all-accounts") && !c.IsSet("account") && !c.IsSet("node") {
-				q.Set("account", "admin")
-			}
-			return show(ctx, c, "GET", "/instances?"+q.Encode(), instanceRows)
-		},
+		Action: listInstances,
 	}
 }
 
-func instanceRows(t table, all []admin.Instance) {
-	t.row("INSTANCE", "ACCOUNT", "TYPE", "ZONE", "NODE", "ADDRESS", "STATE", "SINCE", "WHY")
-	for _, i := range all {
-		t.row(i.ID, i.Account, i.Type, i.Zone, i.Node, i.PrivateIP, i.State, ago(i.Since), i.Why)
+func listInstances(ctx context.Context, c *cli.Command) error {
+	q := given(c, "account", "node", "state")
+	onlyAdmin := !c.Bool("all-accounts") && !c.IsSet("account") && !c.IsSet("node")
+	if onlyAdmin {
+		q.Set("account", "admin")
 	}
+	err := show(ctx, c, "GET", "/instances?"+q.Encode(), func(t table, all []admin.ListedInstance) {
+		// Scripts select the earlier columns by their position, and a name may have spaces.
+		t.row("INSTANCE", "ACCOUNT", "TYPE", "ZONE", "NODE", "ADDRESS", "STATE", "SINCE", "PUBLIC", "NAME", "WHY")
+		for _, i := range all {
+			if i.State != string(cloud.Terminated) || q.Get("state") != "" {
+				t.row(i.ID, i.Account, i.Type, i.Zone, i.Node, addressText(i.PrivateIP), i.State, ago(i.Since),
+					addressText(i.PublicIP), shortName(i.Tags["Name"]), i.Why)
+			}
+		}
+	})
+	if err != nil || !onlyAdmin || c.Bool("json") {
+		return err
+	}
+	owners, err := fetch[[]string](ctx, c, "/instance-owners")
+	if slices.ContainsFunc(owners, func(name string) bool { return name != "admin" }) {
+		warn(c, "Accounts other than admin have instances; to list them, add --all-accounts.")
+	}
+	return err
 }
+
+// addressText returns "" for no address.
+func addressText(a netip.Addr) string { return string(a.AppendTo(nil)) }
 
 func instanceCommand() *cli.Command {
 	force := func(usage string) []cli.Flag {

@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -73,12 +72,13 @@ func drainNode(ctx context.Context, c *cli.Command) error {
 		fmt.Fprintf(c.Writer, "node %s is empty; to remove it, run: eucad node remove %s\n", name, name)
 		return nil
 	}
-	w := tabwriter.NewWriter(c.Writer, 0, 8, 2, ' ', 0)
-	fmt.Fprintln(w, "ID\tACCOUNT\tSTATE\tWHAT")
+	t := newTable(c.Writer)
+	n := lookUpNames(ctx, c, left, func(r admin.Resident) (string, string) { return r.Account, r.ID })
+	t.row("ID", "ACCOUNT", "STATE", "NAME", "WHAT")
 	for _, r := range left {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", r.ID, r.Account, r.State, orDash(harmless(r.What, "")))
+		t.row(r.ID, n.account(r.Account), r.State, n.resource(r.ID), r.What)
 	}
-	return w.Flush()
+	return t.Flush()
 }
 
 // planNodeRemoval asks only for --lost: the cloud refuses to remove a node that still has something.

@@ -61,13 +61,14 @@ func listOrphans(ctx context.Context, c *cli.Command) error {
 		return printJSON(c, ids)
 	case c.Bool("long"):
 		t := newTable(c.Writer)
+		n := lookUpNames(ctx, c, list.Orphans, func(o admin.Orphan) (string, string) { return o.Account, "" })
 		t.row("ID", "KIND", "LOCATION", "ACCOUNT", "SIZE MIB", "DETAILS")
 		for _, o := range list.Orphans {
 			size := ""
 			if o.SizeBytes > 0 {
 				size = fmt.Sprint((o.SizeBytes + 1<<20 - 1) >> 20)
 			}
-			t.row(o.ID, o.Kind, o.Location, o.Account, size, o.Details)
+			t.row(o.ID, o.Kind, o.Location, n.account(o.Account), size, o.Details)
 		}
 		return t.Flush()
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -25,7 +26,9 @@ func recycleBinCommand() *cli.Command {
 		}, {
 			Name: "list", Usage: "list the entries of all accounts, oldest first", Flags: []cli.Flag{jsonFlag()},
 			Action: func(ctx context.Context, c *cli.Command) error {
-				return show(ctx, c, "GET", "/recycle-bin/entries", printBinEntries)
+				return show(ctx, c, "GET", "/recycle-bin/entries", func(t table, all []admin.BinEntry) {
+					printBinEntries(t, all, binNames(ctx, c, all))
+				})
 			},
 		}, {
 			Name: "set", Usage: "change the safety net for future deletions", Action: setSafetyNet,
@@ -59,8 +62,12 @@ func printRecycleBin(t table, b admin.RecycleBin) {
 	}
 }
 
-func printBinEntries(t table, all []admin.BinEntry) {
-	t.row("ID", "ACCOUNT", "INSTANCE", "GIB", "DELETED", "EXPIRES", "KEPT BY")
+func binNames(ctx context.Context, c *cli.Command, all []admin.BinEntry) names {
+	return lookUpNames(ctx, c, all, func(e admin.BinEntry) (string, string) { return e.Account, e.ID })
+}
+
+func printBinEntries(t table, all []admin.BinEntry, n names) {
+	t.row("ID", "ACCOUNT", "INSTANCE", "GIB", "DELETED", "EXPIRES", "KEPT BY", "NAME")
 	for _, e := range all {
 		expires, keptBy := "never", "safety net"
 		if !e.Expires.IsZero() {
@@ -72,8 +79,8 @@ func printBinEntries(t table, all []admin.BinEntry) {
 		if e.Missing {
 			keptBy += " (data missing)"
 		}
-		t.row(e.ID, e.Account, cmp.Or(e.Instance, "-"), fmt.Sprint(e.SizeGiB), e.Entered.Format(time.RFC3339),
-			expires, keptBy)
+		t.row(e.ID, n.account(e.Account), e.Instance, e.SizeGiB, e.Entered.Format(time.RFC3339), expires, keptBy,
+			cmp.Or(n.resource(e.ID), shortName(e.ImageName)))
 	}
 }
 
@@ -91,9 +98,10 @@ func planBinPurge(ctx context.Context, c *cli.Command) (destruction, error) {
 		return destruction{}, errors.New("pass either the IDs of entries or --all")
 	}
 	all, err := fetch[[]admin.BinEntry](ctx, c, "/recycle-bin/entries")
-	details := map[string]string{}
+	details, n := map[string]string{}, binNames(ctx, c, all)
 	for _, e := range all {
-		details[e.ID] = fmt.Sprintf(" of %s, %d GiB", e.Account, e.SizeGiB)
+		details[e.ID] = strings.TrimRight(fmt.Sprintf(" of %s, %d GiB %s", n.account(e.Account), e.SizeGiB,
+			n.resource(e.ID)), " ")
 		switch {
 		case !c.Bool("all"):
 		case e.ByRule:

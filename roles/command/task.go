@@ -11,15 +11,16 @@ import (
 )
 
 func tasksCommand() *cli.Command {
-	return &cli.Command{Name: "tasks", Usage: "show the progress of snapshots, images, imports, exports and migrations",
-		Flags: []cli.Flag{jsonFlag()}, Action: listTasks}
+	return &cli.Command{Name: "tasks", Flags: []cli.Flag{jsonFlag()}, Action: listTasks,
+		Usage: "show the progress of snapshots, images, imports, exports, migrations and moves between pools"}
 }
 
 func listTasks(ctx context.Context, c *cli.Command) error {
 	return show(ctx, c, "GET", "/tasks", func(t table, all []admin.Task) {
-		t.row("ID", "ACCOUNT", "PROGRESS", "WHAT")
+		n := lookUpNames(ctx, c, all, func(x admin.Task) (string, string) { return x.Account, x.ID })
+		t.row("ID", "ACCOUNT", "PROGRESS", "WHAT", "NAME")
 		for _, x := range all {
-			t.row(x.ID, x.Account, bar(x.Percent), x.What)
+			t.row(x.ID, n.account(x.Account), bar(x.Percent), x.What, n.resource(x.ID))
 		}
 	})
 }

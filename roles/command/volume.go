@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -15,8 +16,17 @@ import (
 func volumeCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "volume",
-		Usage: "settle a conflict between two copies of a volume",
-		Commands: []*cli.Command{destroying(chooseCopy, &cli.Command{
+		Usage: "list the volumes of all accounts, or settle a conflict between two copies of one",
+		Commands: []*cli.Command{{
+			Name: "list", Usage: "list volumes with their names, owners, pools and instances",
+			Description: "POOL is \"default\" in a zone that has only one. For deleted volumes, see eucad recycle-bin list.",
+			Flags: []cli.Flag{accountFlag,
+				&cli.StringFlag{Name: "pool", Usage: "show only the volumes in this `POOL`, as eucad pool list names it"},
+				jsonFlag()},
+			Action: func(ctx context.Context, c *cli.Command) error {
+				return show(ctx, c, "GET", "/volumes?"+given(c, "account", "pool").Encode(), printVolumes)
+			},
+		}, destroying(chooseCopy, &cli.Command{
 			Name: "migrate", ArgsUsage: "ID",
 			Usage:       "choose which copy of a node-local volume to keep",
 			Description: "Run it only if eucad doctor says so. Other node-local volumes move to the volume server by themselves.",
@@ -26,6 +36,13 @@ func volumeCommand() *cli.Command {
 				jsonFlag(),
 			},
 		})},
+	}
+}
+
+func printVolumes(t table, all []admin.Volume) {
+	t.row("VOLUME", "ACCOUNT", "ZONE", "POOL", "TYPE", "GIB", "STATE", "INSTANCE", "NAME")
+	for _, v := range all {
+		t.row(v.ID, v.Account, v.Zone, v.Pool, v.Type, v.SizeGiB, v.State, strings.Join(v.Instances, ","), shortName(v.Name))
 	}
 }
 

@@ -1,0 +1,60 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"eucad/store"
+)
+
+// An Owned is a resource with the ID of its account.
+type Owned struct{ Account, ID string }
+
+// nameTags returns the Name tags that resources have from their owners, by the resources' IDs.
+func nameTags(ctx context.Context, rx store.Rx, resources []Owned) (map[string]string, error) {
+	byAccount, found := map[string][]string{}, map[string]string{}
+	for _, r := range resources {
+		if r.Account != "" && r.ID != "" {
+			byAccount[r.Account] = append(byAccount[r.Account], r.ID)
+		}
+	}
+	for account, ids := range byAccount {
+		slices.Sort(ids)
+		tags, err := rx.TagsOfEach(ctx, account, slices.Compact(ids))
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range tags {
+			if t.Key == "Name" {
+				found[t.ResourceID] = t.Value
+			}
+		}
+	}
+	return found, nil
+}
+
+// Names has the names of accounts and the Name tags of resources, by their IDs.
+type Names struct {
+	Accounts  map[string]string `json:"accounts"`
+	Resources map[string]string `json:"resources"`
+}
+
+// lookUpNames answers GET /names. Each parameter "of" is ACCOUNT-ID/RESOURCE-ID, where the resource may be empty.
+func (s *Server) lookUpNames(r *http.Request) (out Names, err error) {
+	var all []Owned
+	for _, text := range r.URL.Query()["of"] {
+		account, id, _ := strings.Cut(text, "/")
+		all = append(all, Owned{account, id})
+	}
+	ctx := r.Context()
+	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
+		if out.Accounts, err = namesOf(ctx, rx, all, func(o *Owned) string { return o.Account }); err != nil {
+			return err
+		}
+		out.Resources, err = nameTags(ctx, rx, all)
+		return err
+	})
+	return out, err
+}

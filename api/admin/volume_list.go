@@ -1,0 +1,128 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"path/filepath"
+	"slices"
+
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/module/ec2"
+)
+
+// A Volume is an EBS volume as operators see it.
+type Volume struct {
+	ID        string   `json:"id"`
+	Name      string   `json:"name,omitempty"` // its Name tag
+	Account   string   `json:"account"`        // its name
+	AccountID string   `json:"account_id"`
+	Zone      string   `json:"zone"`
+	Pool      string   `json:"pool"` // see poolName
+	Type      string   `json:"type"`
+	SizeGiB   int64    `json:"size_gib"`
+	State     string   `json:"state"`
+	Instances []string `json:"instances,omitempty"` // more than one only with Multi-Attach
+}
+
+// onlyPool stands for the pool of a zone that has only one. The store does not have its location.
+const onlyPool = "default"
+
+// poolName returns the location of a volume's pool, onlyPool, "node:NAME" for a node-local one, or "" if it is unknown.
+func poolName(set ec2.PoolSet, v *cloud.Volume) string {
+	switch {
+	case v.Pool == cloud.PoolNode:
+		return "node:" + v.Node
+	case len(set.Pools) == 0:
+		return onlyPool
+	case !set.Several():
+		return set.Pools[0].Location
+	}
+	pool, _ := set.Find(set.Home(v))
+	return pool.Location
+}
+
+func attachedTo(v *cloud.Volume) (ids []string) {
+	for _, a := range v.Attachments() {
+		ids = append(ids, a.InstanceID)
+	}
+	return ids
+}
+
+// listVolumes answers GET /volumes with the parameters account and pool. Like DescribeVolumes, it leaves out instance
+// store and the Recycle Bin.
+func (s *Server) listVolumes(r *http.Request) (list []Volume, err error) {
+	ctx, pool := r.Context(), r.FormValue("pool")
+	account, err := s.accountID(r)
+	if err != nil {
+		return nil, err
+	}
+	sets := map[string]ec2.PoolSet{}
+	var aliases cloud.ZoneAliases
+	var volumes []cloud.Volume
+	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
+		for _, zone := range s.Clusters() {
+			if sets[zone], err = ec2.PoolsOf(ctx, rx, zone); err != nil {
+				return err
+			}
+		}
+		if aliases, err = ec2.ZoneAliases(ctx, rx); err != nil {
+			return err
+		}
+		if account == "" {
+			volumes, err = ec2.Volumes.All(ctx, rx)
+		} else {
+			volumes, err = ec2.Volumes.List(ctx, rx, account)
+		}
+		return err
+	})
+	if err == nil && pool != "" && pool != onlyPool {
+		err = s.locatePool(ctx, sets, pool)
+	}
+	if err != nil {
+		return nil, err
+	}
+	list = []Volume{}
+	for _, v := range volumes {
+		in := poolName(sets[aliases.Cluster(v.Zone)], &v)
+		if !v.Hidden() && (pool == "" || filepath.Clean(in) == filepath.Clean(pool)) {
+			list = append(list, Volume{ID: v.ID, AccountID: v.AccountID, Zone: v.Zone, Pool: in, Type: v.Type,
+				SizeGiB: v.SizeGiB, State: string(v.State), Instances: attachedTo(&v)})
+		}
+	}
+	return list, s.DB.Read(ctx, func(rx store.Rx) error { return nameVolumes(ctx, rx, list) })
+}
+
+// locatePool asks the zones with only one pool where that is, and fails unless some zone has a pool at this location.
+func (s *Server) locatePool(ctx context.Context, sets map[string]ec2.PoolSet, location string) (err error) {
+	found := false
+	for zone, set := range sets {
+		if len(set.Pools) == 0 {
+			if set, _, err = s.poolsOf(ctx, zone); err != nil {
+				return unlistedPools(zone, err)
+			}
+			sets[zone] = set
+		}
+		found = found || slices.ContainsFunc(set.Pools, func(p ec2.StoragePool) bool {
+			return filepath.Clean(p.Location) == filepath.Clean(location)
+		})
+	}
+	if !found {
+		return cloud.Faultf(cloud.NoSuchEntity, "There is no volume pool %q; see eucad pool list.", cloud.Clip(location))
+	}
+	return nil
+}
+
+func nameVolumes(ctx context.Context, rx store.Rx, list []Volume) error {
+	owned := make([]Owned, len(list))
+	for at, v := range list {
+		owned[at] = Owned{v.AccountID, v.ID}
+	}
+	accounts, err1 := namesOf(ctx, rx, owned, func(o *Owned) string { return o.Account })
+	tags, err2 := nameTags(ctx, rx, owned)
+	for at, v := range list {
+		list[at].Account, list[at].Name = accounts.of(v.AccountID), tags[v.ID]
+	}
+	return errors.Join(err1, err2)
+}
