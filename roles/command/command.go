@@ -83,11 +83,10 @@ func runApp(ctx context.Context, app *cli.Command, args []string) error {
 
 func newApp(out io.Writer, p Program) *cli.Command {
 	app := &cli.Command{
-		Name:      "eucad",
-		Usage:     "a self-hosted cloud that serves Amazon EC2 and the AWS services around it",
-		UsageText: "eucad COMMAND [options] [arguments]\neucad --role ROLE [server options]",
-		Description: "Every server option can also be set as an environment variable, such as EUCAD_PEER_LISTEN for\n" +
-			"--peer-listen. The systemd service reads them from " + deploy.ConfFile + ", which eucad setup writes.",
+		Name:            "eucad",
+		Usage:           "a self-hosted cloud that serves Amazon EC2 and the AWS services around it",
+		UsageText:       "eucad COMMAND [options] [arguments]\neucad --role ROLE [server options]",
+		Description:     serverVariables,
 		HideHelpCommand: true,
 		Version:         version(),
 		Writer:          out,
@@ -114,7 +113,7 @@ func newApp(out io.Writer, p Program) *cli.Command {
 			replayCommand(), restoreCommand(p), setupCommand(), shutdownCommand(p.ShutDown), slaCommand(), storageCommand(p),
 			statusCommand(),
 			tasksCommand(), tokenCommand(), topCommand(), traceCommand(), uninstallCommand(), upgradeCommand(),
-			usageCommand(), volumeCommand(), poolCommand()},
+			usageCommand(), volumeCommand(), poolCommand(), helpCommand()},
 	}
 	complete(app.Name, app.Commands)
 	app.Commands = append(app.Commands, simCommand(p)) // it has its own --dir

@@ -13,18 +13,6 @@ import (
 // The cli package's own categories are not used, because it sorts them alphabetically.
 type task struct{ title, names string }
 
-var commandTasks = []task{
-	{"Get started", "sim setup credentials console image cdk-template"},
-	{"Manage tenants", "account sso site-network instances instance usage sla"},
-	{"Add and maintain hosts",
-		"install token pxe node rebalance zone slurm automation upgrade frontend database ca volume setup-selinux " +
-			"pool shutdown-guests uninstall purge"},
-	{"Monitor and troubleshoot", "status doctor selftest top explain events tasks audit members metrics check report"},
-	{"Back up and recover", "backup restore recycle-bin orphan storage deletions"},
-	{"Study scheduling policies", "trace replay"},
-	{"Integrate with the shell", "print"},
-}
-
 var optionTasks = []task{
 	{"Run a host", "role dir region zones"},
 	{"Serve clients", "listen endpoint console console-url serial-ssh tls-* acme insecure-http trusted-proxies"},
@@ -41,6 +29,17 @@ var optionTasks = []task{
 	{"Simulate hosts", "sim-*"},
 }
 
+func restoreTasks() []task {
+	return []task{
+		{"Any restore", "key dry-run quiet dir"},
+		{"The whole cloud, while eucad is stopped", "rewind take-over partial skip-objects objects database database-pass*"},
+		{"One database, while eucad is stopped", "database-only"},
+		{"Copy a volume or bucket, while eucad runs", "volume bucket as"},
+		{"Bring back what was deleted, while eucad runs", "deleted " + itemFlagNames()},
+		{"Lift the holds on accounts after a restore", "confirm yes"},
+	}
+}
+
 // ungrouped is the title for what no task names. TestHelpIsGrouped keeps it out of releases.
 const ungrouped = "Other"
 
@@ -52,7 +51,7 @@ type Group[T any] struct {
 
 // CommandGroups returns the top-level commands in the order of the help.
 func CommandGroups(app *cli.Command) []Group[*cli.Command] {
-	return groupByTask(commandTasks, app.VisibleCommands())
+	return groupByTask(commandTasks(), app.VisibleCommands())
 }
 
 // OptionGroups returns the server's options in the order of the help.
@@ -98,29 +97,25 @@ DESCRIPTION:
    {{template "descriptionTemplate" .}}
 `
 
-// setHelp adds the examples, and groups the help of eucad itself and of eucad setup, which has the same options.
+// setHelp adds the examples, and groups the help of eucad itself and of the commands with many options.
 func setHelp(app *cli.Command) {
 	addExamples(app)
+	app.CustomRootCommandHelpTemplate = mainHelpText(app)
+	app.Command("setup").CustomHelpTemplate = helpHead + "\nOPTIONS:" + optionsText(OptionGroups(app))
+	restore := app.Command("restore")
+	restore.CustomHelpTemplate = helpHead + "\nOPTIONS:" + optionsText(groupByTask(restoreTasks(), restore.VisibleFlags()))
+}
 
-	var commands, options strings.Builder
-	for _, g := range CommandGroups(app) {
-		fmt.Fprintf(&commands, "\n   %s:\n", g.Title)
-		for _, c := range g.Items {
-			writeEntry(&commands, strings.Join(c.Names(), ", "), c.Usage, commandColumn)
-		}
-	}
-	for _, g := range OptionGroups(app) {
-		fmt.Fprintf(&options, "\n   %s:\n", g.Title)
+func optionsText(groups []Group[cli.Flag]) string {
+	var b strings.Builder
+	for _, g := range groups {
+		fmt.Fprintf(&b, "\n   %s:\n", g.Title)
 		for _, f := range g.Items {
 			syntax, usage := DescribeOption(f)
-			writeEntry(&options, syntax, usage, optionColumn)
+			writeEntry(&b, syntax, usage, optionColumn)
 		}
 	}
-	app.CustomRootCommandHelpTemplate = helpHead + "\nCOMMANDS:" + commands.String() +
-		"\nSERVER OPTIONS:" + options.String() +
-		"\nOTHER OPTIONS:\n   --help, -h\tshow this help, or that of a command: eucad COMMAND --help\n" +
-		"   --version, -v\tprint the version\n"
-	app.Command("setup").CustomHelpTemplate = helpHead + "\nOPTIONS:" + options.String()
+	return b.String()
 }
 
 // The columns at which descriptions start and end.

@@ -22,6 +22,13 @@ func itemFlags() (flags []cli.Flag) {
 	return flags
 }
 
+func itemFlagNames() (names string) {
+	for _, i := range schema.Items() {
+		names += " " + itemFlag(i)
+	}
+	return names
+}
+
 func chosenItem(c *cli.Command) item.Name {
 	if c.IsSet("deleted") {
 		return item.Name{Noun: store.AccountItem.Noun, ID: c.String("deleted")}

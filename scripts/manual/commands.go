@@ -13,8 +13,9 @@ import (
 
 const commandsIntroduction = `# Command reference
 
-This page has the same text as ~eucad --help~ and ~man eucad~. With ~--role~, ~eucad~ runs the server and takes the
-[server options](#server-options). Otherwise it runs one of these commands. Every command also accepts ~--dir~.
+This page has the same text as ~man eucad~ and each command's ~--help~. With ~--role~, ~eucad~ runs the server and takes
+the [server options](#server-options), which ~eucad help server~ prints. Otherwise it runs one of these commands. Every
+command also accepts ~--dir~.
 `
 
 func commandsPage(app *cli.Command) string {
