@@ -57,11 +57,11 @@ func (s *Server) listEvents(r *http.Request) (out Changes, err error) {
 		all, err1 := linesAt(ctx, rx, revs)
 		names, err2 := namesOf(ctx, rx, all, func(c *store.Change) string { return c.AccountID })
 		named, err3 := resourceNames(ctx, rx, all)
-		owned := make([]Owned, len(all))
+		resources := make([]owned, len(all))
 		for at, c := range all {
-			owned[at] = Owned{c.AccountID, c.ID}
+			resources[at] = owned{c.AccountID, c.ID}
 		}
-		tags, err4 := nameTags(ctx, rx, owned)
+		tags, err4 := nameTags(ctx, rx, resources)
 		for _, c := range all {
 			out.Changes = append(out.Changes, Change{c.At, names.of(c.AccountID), string(c.Kind), c.ID,
 				cmp.Or(c.Is, Changed), resourceType(c), cmp.Or(named[c.ID], nameInID(c), c.ID), tags[c.ID]})

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -9,15 +10,15 @@ import (
 	"eucad/store"
 )
 
-// An Owned is a resource with the ID of its account.
-type Owned struct{ Account, ID string }
+// An owned is a resource with the ID of its account.
+type owned struct{ account, id string }
 
 // nameTags returns the Name tags that resources have from their owners, by the resources' IDs.
-func nameTags(ctx context.Context, rx store.Rx, resources []Owned) (map[string]string, error) {
+func nameTags(ctx context.Context, rx store.Rx, resources []owned) (map[string]string, error) {
 	byAccount, found := map[string][]string{}, map[string]string{}
 	for _, r := range resources {
-		if r.Account != "" && r.ID != "" {
-			byAccount[r.Account] = append(byAccount[r.Account], r.ID)
+		if r.account != "" && r.id != "" {
+			byAccount[r.account] = append(byAccount[r.account], r.id)
 		}
 	}
 	for account, ids := range byAccount {
@@ -43,18 +44,21 @@ type Names struct {
 
 // lookUpNames answers GET /names. Each parameter "of" is ACCOUNT-ID/RESOURCE-ID, where the resource may be empty.
 func (s *Server) lookUpNames(r *http.Request) (out Names, err error) {
-	var all []Owned
+	var all []owned
 	for _, text := range r.URL.Query()["of"] {
 		account, id, _ := strings.Cut(text, "/")
-		all = append(all, Owned{account, id})
+		all = append(all, owned{account, id})
 	}
 	ctx := r.Context()
 	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
-		if out.Accounts, err = namesOf(ctx, rx, all, func(o *Owned) string { return o.Account }); err != nil {
-			return err
-		}
-		out.Resources, err = nameTags(ctx, rx, all)
+		out, err = namesOfOwned(ctx, rx, all)
 		return err
 	})
 	return out, err
+}
+
+func namesOfOwned(ctx context.Context, rx store.Rx, all []owned) (Names, error) {
+	accounts, err1 := namesOf(ctx, rx, all, func(o *owned) string { return o.account })
+	tags, err2 := nameTags(ctx, rx, all)
+	return Names{accounts, tags}, errors.Join(err1, err2)
 }

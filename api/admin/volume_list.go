@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -63,7 +62,8 @@ func (s *Server) listVolumes(r *http.Request) (list []Volume, err error) {
 	var volumes []cloud.Volume
 	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
 		for _, zone := range s.Clusters() {
-			if sets[zone], err = ec2.PoolsOf(ctx, rx, zone); err != nil {
+			sets[zone], err = ec2.PoolsOf(ctx, rx, zone)
+			if err != nil {
 				return err
 			}
 		}
@@ -115,14 +115,13 @@ func (s *Server) locatePool(ctx context.Context, sets map[string]ec2.PoolSet, lo
 }
 
 func nameVolumes(ctx context.Context, rx store.Rx, list []Volume) error {
-	owned := make([]Owned, len(list))
+	all := make([]owned, len(list))
 	for at, v := range list {
-		owned[at] = Owned{v.AccountID, v.ID}
+		all[at] = owned{v.AccountID, v.ID}
 	}
-	accounts, err1 := namesOf(ctx, rx, owned, func(o *Owned) string { return o.Account })
-	tags, err2 := nameTags(ctx, rx, owned)
+	found, err := namesOfOwned(ctx, rx, all)
 	for at, v := range list {
-		list[at].Account, list[at].Name = accounts.of(v.AccountID), tags[v.ID]
+		list[at].Account, list[at].Name = names(found.Accounts).of(v.AccountID), found.Resources[v.ID]
 	}
-	return errors.Join(err1, err2)
+	return err
 }

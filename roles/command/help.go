@@ -32,7 +32,8 @@ var optionTasks = []task{
 func restoreTasks() []task {
 	return []task{
 		{"Any restore", "key dry-run quiet dir"},
-		{"The whole cloud, while eucad is stopped", "rewind take-over partial skip-objects objects database database-pass*"},
+		{"The whole cloud, while eucad is stopped",
+			"rewind take-over partial skip-objects objects database database-pass*"},
 		{"One database, while eucad is stopped", "database-only"},
 		{"Copy a volume or bucket, while eucad runs", "volume bucket as"},
 		{"Bring back what was deleted, while eucad runs", "deleted " + itemFlagNames()},
@@ -103,7 +104,8 @@ func setHelp(app *cli.Command) {
 	app.CustomRootCommandHelpTemplate = mainHelpText(app)
 	app.Command("setup").CustomHelpTemplate = helpHead + "\nOPTIONS:" + optionsText(OptionGroups(app))
 	restore := app.Command("restore")
-	restore.CustomHelpTemplate = helpHead + "\nOPTIONS:" + optionsText(groupByTask(restoreTasks(), restore.VisibleFlags()))
+	groups := groupByTask(restoreTasks(), restore.VisibleFlags())
+	restore.CustomHelpTemplate = helpHead + "\nOPTIONS:" + optionsText(groups)
 }
 
 func optionsText(groups []Group[cli.Flag]) string {

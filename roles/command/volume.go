@@ -42,7 +42,8 @@ func volumeCommand() *cli.Command {
 func printVolumes(t table, all []admin.Volume) {
 	t.row("VOLUME", "ACCOUNT", "ZONE", "POOL", "TYPE", "GIB", "STATE", "INSTANCE", "NAME")
 	for _, v := range all {
-		t.row(v.ID, v.Account, v.Zone, v.Pool, v.Type, v.SizeGiB, v.State, strings.Join(v.Instances, ","), shortName(v.Name))
+		t.row(v.ID, v.Account, v.Zone, v.Pool, v.Type, v.SizeGiB, v.State, strings.Join(v.Instances, ","),
+			shortName(v.Name))
 	}
 }
 
