@@ -59,6 +59,10 @@ func (r *Request) request(m *protocol.Model, action string, in any) (*recorder, 
 
 // copyOutput sets *out to what an XML API has handed over without encoding it.
 func copyOutput(out, received any) error {
+	if p := reflect.ValueOf(out).Elem(); p.Kind() == reflect.Interface && reflect.TypeOf(received).Implements(p.Type()) {
+		p.Set(reflect.ValueOf(received)) // a cheaper form than the wire type, such as a summary.Answer
+		return nil
+	}
 	if lazy, ok := received.(query.Lazy); ok {
 		received = lazy.Wire()
 	}

@@ -2,6 +2,7 @@ package page
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"slices"
 
@@ -34,6 +35,9 @@ func (r *Request) run(submit Submitter) (Outcome, error) {
 	if err = cmp.Or(s.invalid, err); err == nil {
 		return outcome, nil
 	}
+	original := r.Request
+	r.Request = r.WithContext(context.WithoutCancel(r.Context())) // the failure may be that the browser has left
+	defer func() { r.Request = original }()
 	var left []ui.Value
 	for _, u := range slices.Backward(s.undo) {
 		if u.do() != nil {
