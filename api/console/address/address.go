@@ -2,7 +2,6 @@
 package address
 
 import (
-	"net/url"
 	"slices"
 
 	"eucad/api/console/cache"
@@ -28,12 +27,8 @@ func Register(o page.Router) {
 var parent = ui.Link("Elastic IPs", "/addresses")
 
 func describe(r *page.Request, ids ...string) ([]wire.Address, error) {
-	out, err := page.Call[wire.DescribeAddressesOutput](r, "ec2:DescribeAddresses",
-		page.Members(url.Values{}, "AllocationId", ids))
-	if err != nil {
-		return nil, err
-	}
-	return out.Addresses, nil
+	out, err := r.Call[wire.DescribeAddressesOutput](&wire.DescribeAddressesInput{AllocationIds: ids})
+	return out.Addresses, err
 }
 
 // load returns the address that the URL names.
@@ -82,14 +77,15 @@ func associationButton(r *page.Request, a *wire.Address) ui.Action {
 
 func list(r *page.Request) (*ui.Page, error) {
 	allocate := r.Action("Allocate address", "/addresses/allocate", "ec2:AllocateAddress")
-	t := ui.Table{Label: "Elastic IPs", Columns: []string{"Address", "Name", "State", "Associated with", "Private IP", ""},
-		Bulk: []ui.Action{r.Action("Release", "/addresses/release", "ec2:ReleaseAddress").As(ui.Danger)},
+	t := ui.Table{Label: "Elastic IPs",
+		Columns: []string{"Address", "Name", "State", "Associated with", "Private IP", ""},
+		Bulk:    []ui.Action{r.Action("Release", "/addresses/release", "ec2:ReleaseAddress").As(ui.Danger)},
 		Empty: ui.Empty{Text: "No Elastic IPs yet. Allocate one to give an instance a public address that never changes.",
 			Actions: []ui.Action{allocate}}}
 	read := func(rows *page.Rows) error {
-		out, err := page.Call[wire.DescribeAddressesOutput](r, "ec2:DescribeAddresses",
-			lookup.OnlyP("allocation-id", rows.IDs))
-		addresses := query.Val(out).Addresses
+		out, err := r.Call[wire.DescribeAddressesOutput](
+			&wire.DescribeAddressesInput{Filters: lookup.Only("allocation-id", rows.IDs)})
+		addresses := out.Addresses
 		names := instanceNames(r, addresses...)
 		for _, a := range addresses {
 			rows.Add(query.Val(a.AllocationId), link(&a), ui.Text(tag.Name(a.Tags)), state(&a), target(&a, names),
@@ -125,7 +121,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 
 // borderGroups returns the network border groups of the zones. A user who may not read them gets the default one.
 func borderGroups(r *page.Request) (groups []string) {
-	out, err := page.Call[wire.DescribeAvailabilityZonesOutput](r, "ec2:DescribeAvailabilityZones", nil)
+	out, err := r.Call[wire.DescribeAvailabilityZonesOutput](&wire.DescribeAvailabilityZonesInput{})
 	if err != nil {
 		return nil
 	}
@@ -149,8 +145,9 @@ func allocateForm(r *page.Request) (*ui.Page, error) {
 }
 
 func allocate(r *page.Request) (page.Outcome, error) {
-	out, err := page.Call[wire.AllocateAddressOutput](r, "ec2:AllocateAddress",
-		tag.WithName(page.Params("NetworkBorderGroup", r.Value("NetworkBorderGroup")), "elastic-ip", r.Value("Name")))
+	out, err := r.Call[wire.AllocateAddressOutput](
+		&wire.AllocateAddressInput{NetworkBorderGroup: r.Optional("NetworkBorderGroup"),
+			TagSpecifications: tag.Named("elastic-ip", r.Value("Name"))})
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -166,23 +163,23 @@ func releaseForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	released := ui.Notice{Tone: ui.Bad, Title: "This releases:"}
+	c := ui.Confirmation{Verb: "Release", What: "addresses", Parent: parent, Permission: "ec2:ReleaseAddress",
+		Lead:   "This releases:",
+		Effect: "Another account may get a released address, so remove it from your DNS records. Nothing else is deleted."}
 	blocked := ui.Notice{Tone: ui.Warning, Title: "These are in use. Disassociate them first:"}
 	for _, a := range addresses {
-		released.Items = append(released.Items, link(&a))
+		c.Items = append(c.Items, link(&a))
 		if a.AssociationId != nil {
 			blocked.Items = append(blocked.Items, link(&a))
 		}
 	}
-	p := &ui.Page{Title: "Release addresses?", Parent: parent, Body: []ui.Component{released},
-		Intro: "Another account may get a released address, so remove it from your DNS records. Nothing else is deleted.",
-		Form:  &ui.Form{Submit: "Release", Danger: true, Permission: "ec2:ReleaseAddress"}}
 	if blocked.Items != nil {
-		p.Body = append(p.Body, blocked)
+		c.Body = append(c.Body, blocked)
 	}
-	return p, nil
+	return c.Page(), nil
 }
 
 func release(r *page.Request) (page.Outcome, error) {
-	return r.Each(parent.URL, "Released", func(id string) error { return r.Do("ec2:ReleaseAddress", "AllocationId", id) })
+	return r.Each(parent.URL, "Released",
+		func(id string) error { return r.Exec(&wire.ReleaseAddressInput{AllocationId: &id}) })
 }

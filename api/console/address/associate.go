@@ -2,7 +2,6 @@ package address
 
 import (
 	"cmp"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -12,12 +11,13 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store/cloud"
 )
 
 // targets returns the first private addresses that an Elastic IP can be associated with, as "INTERFACE/ADDRESS".
 func targets(r *page.Request) (options []ui.Option, more bool, err error) {
-	interfaces, err := nic.Describe(r, lookup.FirstChoices(url.Values{}))
+	interfaces, err := nic.Describe(r, wire.DescribeNetworkInterfacesInput{MaxResults: lookup.ChoicesPage()})
 	if err != nil {
 		return nil, false, err
 	}
@@ -43,9 +43,7 @@ func targets(r *page.Request) (options []ui.Option, more bool, err error) {
 	return options, len(interfaces) > lookup.MaxChoices, nil
 }
 
-func formPage(a *wire.Address, title string) *ui.Page {
-	return &ui.Page{Title: title, Parent: ui.Link(query.Val(a.PublicIp), link(a).URL)}
-}
+func backTo(a *wire.Address) ui.Value { return ui.Link(query.Val(a.PublicIp), link(a).URL) }
 
 func associateForm(r *page.Request) (*ui.Page, error) {
 	a, err := load(r)
@@ -56,7 +54,7 @@ func associateForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := formPage(a, "Associate "+query.Val(a.PublicIp))
+	p := &ui.Page{Title: "Associate " + query.Val(a.PublicIp), Parent: backTo(a)}
 	if options == nil && !more {
 		p.Body = []ui.Component{ui.Empty{Text: "There is no instance to associate it with. Launch one first.",
 			Actions: []ui.Action{r.Action("Launch instance", "/instances/launch", "ec2:RunInstances")}}}
@@ -76,12 +74,12 @@ func associateForm(r *page.Request) (*ui.Page, error) {
 func associate(r *page.Request) (page.Outcome, error) {
 	id := r.PathValue("id")
 	interfaceID, private, _ := strings.Cut(r.Value("Target"), "/")
-	parameter := "NetworkInterfaceId"
+	in := &wire.AssociateAddressInput{AllocationId: &id, NetworkInterfaceId: service.Optional(interfaceID),
+		PrivateIpAddress: service.Optional(private), AllowReassociation: new(false)}
 	if cloud.CheckID("i", interfaceID) == nil { // it was typed
-		parameter = "InstanceId"
+		in.InstanceId, in.NetworkInterfaceId = &interfaceID, nil
 	}
-	err := r.Do("ec2:AssociateAddress", "AllocationId", id, parameter, interfaceID,
-		"PrivateIpAddress", private, "AllowReassociation", "false")
+	err := r.Exec(in)
 	return page.Done(ui.Resource(id).URL, "Associated the address with %s.", cmp.Or(private, interfaceID)), err
 }
 
@@ -90,21 +88,20 @@ func disassociateForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := formPage(a, "Disassociate "+query.Val(a.PublicIp)+"?")
+	c := ui.Confirmation{Verb: "Disassociate", What: query.Val(a.PublicIp), Parent: backTo(a),
+		Permission: "ec2:DisassociateAddress"}
 	if a.AssociationId == nil {
-		p.Body = []ui.Component{ui.Empty{Text: "This address is not associated with anything."}}
-		return p, nil
+		c.Effect, c.Refused = "This address is not associated with anything.", true
+		return c.Page(), nil
 	}
-	p.Intro = "The address stays in your account."
-	p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Title: "This will not be reachable at the address any more:",
-		Items: []ui.Value{target(a, instanceNames(r, *a))}}}
+	c.Effect, c.Lead = "The address stays in your account.", "This will not be reachable at the address any more:"
+	c.Items = []ui.Value{target(a, instanceNames(r, *a))}
 	// With the association's ID, the form fails if the address has been moved since it was shown.
-	p.Form = &ui.Form{Submit: "Disassociate", Danger: true, Permission: "ec2:DisassociateAddress",
-		Fields: []ui.Field{{Name: "AssociationId", Type: ui.Hidden, Value: *a.AssociationId}}}
-	return p, nil
+	c.Fields = []ui.Field{{Name: "AssociationId", Type: ui.Hidden, Value: *a.AssociationId}}
+	return c.Page(), nil
 }
 
 func disassociate(r *page.Request) (page.Outcome, error) {
-	err := r.Do("ec2:DisassociateAddress", "AssociationId", r.Value("AssociationId"))
+	err := r.Exec(&wire.DisassociateAddressInput{AssociationId: r.Optional("AssociationId")})
 	return page.Done(ui.Resource(r.PathValue("id")).URL, "Disassociated the address."), err
 }

@@ -2,8 +2,6 @@ package home
 
 import (
 	"cmp"
-	"fmt"
-	"net/url"
 	"strings"
 	"time"
 
@@ -20,7 +18,7 @@ import (
 )
 
 // enough is the page size that shows whether there are more than maxShown.
-var enough = fmt.Sprint(maxShown + 1)
+const enough int64 = maxShown + 1
 
 func (s Sources) balancers(r *page.Request) (found findings, err error) {
 	ailing, unexamined, err := s.Balancers.NeedAttention(r)
@@ -32,18 +30,15 @@ func (s Sources) balancers(r *page.Request) (found findings, err error) {
 }
 
 // alarms leaves out those with which target tracking scales in, because they are in ALARM whenever a group is idle.
-func alarms(r *page.Request) (found findings, _ error) {
-	in := page.Members(page.Params("StateValue", "ALARM", "MaxRecords", "100"), "AlarmTypes.member",
-		[]string{"MetricAlarm", "CompositeAlarm"})
-	add := func(name, reason *string) {
-		if !strings.HasPrefix(*name, "TargetTracking-") || !strings.Contains(*name, "-AlarmLow-") {
-			found.add(alarm.Link(*name), ui.Badge("In alarm", ui.Bad), query.Val(reason))
-		}
-	}
-	for len(found.problems) <= maxShown {
-		out, err := page.Call[cloudwatch.DescribeAlarmsOutput](r, "cloudwatch:DescribeAlarms", in)
-		if err != nil {
-			return found, err
+func alarms(r *page.Request) (findings, error) {
+	in := &cloudwatch.DescribeAlarmsInput{StateValue: new("ALARM"), MaxRecords: new(int64(100)),
+		AlarmTypes: []string{"MetricAlarm", "CompositeAlarm"}}
+	problems, _, err := r.First(int(enough), in, func(out *cloudwatch.DescribeAlarmsOutput) []problem {
+		var found findings
+		add := func(name, reason *string) {
+			if !strings.HasPrefix(*name, "TargetTracking-") || !strings.Contains(*name, "-AlarmLow-") {
+				found.add(alarm.Link(*name), ui.Badge("In alarm", ui.Bad), query.Val(reason))
+			}
 		}
 		for _, a := range out.CompositeAlarms {
 			add(a.AlarmName, a.StateReason)
@@ -51,12 +46,9 @@ func alarms(r *page.Request) (found findings, _ error) {
 		for _, a := range out.MetricAlarms {
 			add(a.AlarmName, a.StateReason)
 		}
-		if out.NextToken == nil {
-			break
-		}
-		in.Set("NextToken", *out.NextToken)
-	}
-	return found, nil
+		return found.problems
+	})
+	return findings{problems: problems}, err
 }
 
 const (
@@ -71,13 +63,10 @@ var failedStatuses = []string{"CREATE_FAILED", "DELETE_FAILED", "UPDATE_FAILED",
 	"ROLLBACK_FAILED", "ROLLBACK_COMPLETE", "UPDATE_ROLLBACK_IN_PROGRESS", "UPDATE_ROLLBACK_FAILED",
 	"UPDATE_ROLLBACK_COMPLETE_CLEANUP_IN_PROGRESS", rolledBack}
 
-func stacks(r *page.Request) (found findings, _ error) {
-	in := page.Members(url.Values{}, "StackStatusFilter.member", failedStatuses)
-	for len(found.problems) <= maxShown {
-		out, err := page.Call[cloudformation.ListStacksOutput](r, "cloudformation:ListStacks", in)
-		if err != nil {
-			return found, err
-		}
+func stacks(r *page.Request) (findings, error) {
+	in := &cloudformation.ListStacksInput{StackStatusFilter: failedStatuses}
+	problems, _, err := r.First(int(enough), in, func(out *cloudformation.ListStacksOutput) []problem {
+		var found findings
 		for _, s := range out.StackSummaries {
 			status, tone := *s.StackStatus, ui.Bad
 			if status == rolledBack {
@@ -88,12 +77,9 @@ func stacks(r *page.Request) (found findings, _ error) {
 			found.add(stack.Link(*s.StackId), ui.Badge(status, tone),
 				cmp.Or(query.Val(s.StackStatusReason), "An operation failed. The stack's page shows the first error."))
 		}
-		if out.NextToken == nil {
-			break
-		}
-		in.Set("NextToken", *out.NextToken)
-	}
-	return found, nil
+		return found.problems
+	})
+	return findings{problems: problems}, err
 }
 
 // expiryWarning is shorter than the time at which ACM renews, so a requested certificate is shown only if that failed.

@@ -1,7 +1,6 @@
 package home
 
 import (
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,9 +18,8 @@ import (
 
 // instances needs only one filter, because the instance check also fails when the system check does.
 func instances(r *page.Request) (found findings, _ error) {
-	in := lookup.FiltersP("instance-status.status", "impaired")
-	in.Set("MaxResults", enough)
-	out, err := page.Call[wire.DescribeInstanceStatusOutput](r, "ec2:DescribeInstanceStatus", in)
+	out, err := r.Call[wire.DescribeInstanceStatusOutput](&wire.DescribeInstanceStatusInput{
+		Filters: lookup.Filters("instance-status.status", "impaired"), MaxResults: new(enough)})
 	if err != nil || len(out.InstanceStatuses) == 0 {
 		return found, err
 	}
@@ -30,7 +28,7 @@ func instances(r *page.Request) (found findings, _ error) {
 		ids = append(ids, *s.InstanceId)
 	}
 	names := map[string]string{}
-	described, _ := lookup.InstancesP(r, page.Members(url.Values{}, "InstanceId", ids)) // or the IDs have to do
+	described, _ := lookup.Instances(r, wire.DescribeInstancesInput{InstanceIds: ids}) // or the IDs have to do
 	for _, i := range described {
 		names[*i.InstanceId] = tag.Name(i.Tags)
 	}
@@ -48,10 +46,9 @@ func (s Sources) volumes(r *page.Request) (found findings, _ error) {
 	if s.VolumesHealthy(r.Context()) {
 		return found, nil
 	}
-	in := lookup.FiltersP("volume-status.status", "impaired")
-	in.Set("MaxResults", enough)
-	out, err := page.Call[wire.DescribeVolumeStatusOutput](r, "ec2:DescribeVolumeStatus", in)
-	for _, v := range query.Val(out).VolumeStatuses {
+	out, err := r.Call[wire.DescribeVolumeStatusOutput](&wire.DescribeVolumeStatusInput{
+		Filters: lookup.Filters("volume-status.status", "impaired"), MaxResults: new(enough)})
+	for _, v := range out.VolumeStatuses {
 		var causes []string
 		for _, e := range v.Events {
 			causes = append(causes, query.Val(e.Description))
@@ -106,11 +103,10 @@ func obstacle(r *page.Request, g *autoscaling.AutoScalingGroup) (string, error) 
 		}
 	}
 	// Without the filter, the API would read each of the group's instances.
-	in := page.Params("AutoScalingGroupName", *g.AutoScalingGroupName, "MaxRecords", "20",
-		"Filters.member.1.Name", "Status")
-	out, err := page.Call[autoscaling.DescribeScalingActivitiesOutput](r, "autoscaling:DescribeScalingActivities",
-		page.Members(in, "Filters.member.1.Values.member", []string{"Successful", "Failed"}))
-	for _, a := range query.Val(out).Activities {
+	out, err := r.Call[autoscaling.DescribeScalingActivitiesOutput](&autoscaling.DescribeScalingActivitiesInput{
+		AutoScalingGroupName: g.AutoScalingGroupName, MaxRecords: new(int64(20)),
+		Filters: []autoscaling.Filter{{Name: new("Status"), Values: []string{"Successful", "Failed"}}}})
+	for _, a := range out.Activities {
 		if launch := strings.HasPrefix(query.Val(a.Description), "Launching"); launch && *a.StatusCode == "Failed" {
 			return query.Val(a.StatusMessage), nil
 		} else if launch {

@@ -54,7 +54,8 @@ func isEmpty(r *page.Request) bool {
 	if !r.May(action) {
 		return false
 	}
-	out, err := page.Call[wire.DescribeNetworkInterfacesOutput](r, action, page.Params("MaxResults", "5"))
+	out, err := r.Call[wire.DescribeNetworkInterfacesOutput](
+		&wire.DescribeNetworkInterfacesInput{MaxResults: new(int64(5))})
 	return err == nil && len(out.NetworkInterfaces) == 0
 }
 

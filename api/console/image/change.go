@@ -2,8 +2,6 @@ package image
 
 import (
 	"cmp"
-	"net/url"
-	"strconv"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
@@ -16,14 +14,14 @@ import (
 
 func createForm(r *page.Request) (*ui.Page, error) {
 	p := &ui.Page{Title: "Create image", Parent: parent}
-	params := lookup.FiltersP("instance-state-name", "running,stopped", "root-device-type", "ebs")
+	in := wire.DescribeInstancesInput{
+		Filters: lookup.Filters("instance-state-name", "running,stopped", "root-device-type", "ebs")}
 	if id := r.Value("instance"); id != "" {
-		params.Set("InstanceId.1", id)
-		p.Parent = ui.Resource(id)
+		in.InstanceIds, p.Parent = []string{id}, ui.Resource(id)
 	} else {
-		lookup.FirstChoices(params)
+		in.MaxResults = lookup.ChoicesPage()
 	}
-	instances, err := lookup.InstancesP(r, params)
+	instances, err := lookup.Instances(r, in)
 	if err != nil {
 		return nil, err
 	}
@@ -49,9 +47,8 @@ func createForm(r *page.Request) (*ui.Page, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	out, err := page.Call[wire.CreateImageOutput](r, "ec2:CreateImage", page.Params("InstanceId", r.Value("InstanceId"),
-		"Name", r.Value("Name"), "Description", r.Value("Description"),
-		"NoReboot", strconv.FormatBool(r.Value("Reboot") == "")))
+	out, err := r.Call[wire.CreateImageOutput](
+		r.Bind(&wire.CreateImageInput{NoReboot: new(!r.Checked("Reboot"))}, "InstanceId", "Name", "Description"))
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -74,8 +71,8 @@ func edit(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	_, err = r.Query("ec2:ModifyImageAttribute", url.Values{"ImageId": {*m.ImageId},
-		"Description.Value": {textfield.Value(r, "Description", query.Val(m.Description))}})
+	err = r.Exec(&wire.ModifyImageAttributeInput{ImageId: m.ImageId,
+		Description: &wire.AttributeValue{Value: new(textfield.Value(r, "Description", query.Val(m.Description)))}})
 	return page.Done(ui.Resource(*m.ImageId).URL, "Saved the image."), err
 }
 
@@ -84,9 +81,9 @@ func deregisterForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &ui.Page{Title: "Deregister " + cmp.Or(*m.Name, *m.ImageId) + "?", Parent: ui.Resource(*m.ImageId),
-		Intro: "Nobody can launch it afterwards. Existing instances and their volumes are not affected.",
-		Form:  &ui.Form{Submit: "Deregister", Danger: true, Permission: "ec2:DeregisterImage"}}
+	c := ui.Confirmation{Verb: "Deregister", What: cmp.Or(*m.Name, *m.ImageId), Parent: ui.Resource(*m.ImageId),
+		Permission: "ec2:DeregisterImage",
+		Effect:     "Nobody can launch it afterwards. Existing instances and their volumes are not affected."}
 	snapshots := ui.Notice{Tone: ui.Warning, Title: "Its snapshots are kept, unless you delete them too:"}
 	for _, b := range m.BlockDeviceMappings {
 		if b.Ebs != nil && b.Ebs.SnapshotId != nil {
@@ -94,17 +91,17 @@ func deregisterForm(r *page.Request) (*ui.Page, error) {
 		}
 	}
 	if snapshots.Items != nil {
-		p.Body = []ui.Component{snapshots}
-		p.Form.Fields = []ui.Field{{Name: "DeleteAssociatedSnapshots", Label: "Also delete its snapshots",
+		c.Body = append(c.Body, snapshots)
+		c.Fields = []ui.Field{{Name: "DeleteAssociatedSnapshots", Label: "Also delete its snapshots",
 			Type: ui.Checkbox, Help: "A snapshot that another image uses is kept."}}
 	}
-	return p, nil
+	return c.Page(), nil
 }
 
 func deregister(r *page.Request) (page.Outcome, error) {
 	id := r.PathValue("id")
-	out, err := page.Call[wire.DeregisterImageOutput](r, "ec2:DeregisterImage",
-		page.Params("ImageId", id, "DeleteAssociatedSnapshots", r.Value("DeleteAssociatedSnapshots")))
+	out, err := r.Call[wire.DeregisterImageOutput](
+		&wire.DeregisterImageInput{ImageId: &id, DeleteAssociatedSnapshots: new(r.Checked("DeleteAssociatedSnapshots"))})
 	if err != nil {
 		return page.Outcome{}, err
 	}

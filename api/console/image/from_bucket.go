@@ -8,6 +8,7 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // Tenants cannot pull or upload images. They import a disk from a bucket, with EC2's own actions.
@@ -43,13 +44,14 @@ func startImport(r *page.Request) (page.Outcome, error) {
 			format = named
 		}
 	}
-	return page.Done(taskList.URL, "Started the import."), r.Do("ec2:ImportImage", "ClientToken", r.ClientToken(),
-		"DiskContainer.1.Url", source, "DiskContainer.1.Format", format, "Description", r.Value("Description"),
-		"Architecture", r.Value("Architecture"), "BootMode", r.Value("BootMode"), "Platform", r.Value("Platform"))
+	in := &wire.ImportImageInput{ClientToken: service.Optional(r.ClientToken()),
+		DiskContainers: []wire.ImageDiskContainer{{Url: &source, Format: service.Optional(format)}}}
+	err := r.Exec(r.Bind(in, "Description", "Architecture", "BootMode", "Platform"))
+	return page.Done(taskList.URL, "Started the import."), err
 }
 
 func listTasks(r *page.Request) (*ui.Page, error) {
-	out, err := page.Call[wire.DescribeImportImageTasksOutput](r, "ec2:DescribeImportImageTasks", nil)
+	out, err := r.Call[wire.DescribeImportImageTasksOutput](&wire.DescribeImportImageTasksInput{})
 	if err != nil {
 		return nil, err
 	}
@@ -77,6 +79,6 @@ func listTasks(r *page.Request) (*ui.Page, error) {
 
 func cancelImport(r *page.Request) (page.Outcome, error) {
 	return r.Each(taskList.URL, "Cancelled", func(id string) error {
-		return r.Do("ec2:CancelImportTask", "ImportTaskId", id)
+		return r.Exec(&wire.CancelImportTaskInput{ImportTaskId: &id})
 	})
 }

@@ -35,13 +35,18 @@ func Register(o, operator page.Router, im *Imports) {
 
 var parent = ui.Link("Images", "/images")
 
-var shares = sharing.Kind{Path: parent.URL, Action: "ec2:ModifyImageAttribute", IDName: "ImageId",
-	Attribute: "LaunchPermission", Accounts: sharedWith,
+var shares = sharing.Kind{Path: parent.URL, Action: "ec2:ModifyImageAttribute", Accounts: sharedWith,
+	Input:  sharingInput,
 	Effect: "Others can then launch instances from the image, and read all its data."}
 
+func sharingInput(id string, c sharing.Change) any {
+	return &wire.ModifyImageAttributeInput{ImageId: &id, Attribute: new("launchPermission"), OperationType: &c.Operation,
+		UserIds: c.Accounts, UserGroups: c.Groups}
+}
+
 func sharedWith(r *page.Request, id string) (accounts []string, err error) {
-	out, err := page.Call[wire.DescribeImageAttributeOutput](r, "ec2:DescribeImageAttribute",
-		page.Params("ImageId", id, "Attribute", "launchPermission"))
+	out, err := r.Call[wire.DescribeImageAttributeOutput](
+		&wire.DescribeImageAttributeInput{ImageId: &id, Attribute: new("launchPermission")})
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +57,7 @@ func sharedWith(r *page.Request, id string) (accounts []string, err error) {
 }
 
 func get(r *page.Request) (*wire.Image, error) {
-	images, err := lookup.ImagesP(r, page.Params("ImageId.1", r.PathValue("id")))
+	images, err := lookup.Images(r, wire.DescribeImagesInput{ImageIds: []string{r.PathValue("id")}})
 	if err != nil || len(images) == 0 {
 		return nil, cmp.Or(err, page.ErrNotFound)
 	}
@@ -89,9 +94,8 @@ func (im *Imports) list(r *page.Request) (*ui.Page, error) {
 	t := ui.Table{Label: "Images", Columns: []string{"Image", "State", "Source", "Architecture", "Created", ""},
 		Empty: lookup.NoImages(r)}
 	read := func(rows *page.Rows) error {
-		params := lookup.OnlyP("image-id", rows.IDs)
-		params.Set("IncludeDisabled", "true")
-		images, err := lookup.ImagesP(r, params)
+		images, err := lookup.Images(r, wire.DescribeImagesInput{Filters: lookup.Only("image-id", rows.IDs),
+			IncludeDisabled: new(true)})
 		for _, m := range images {
 			rows.Add(*m.ImageId, ui.Named(*m.ImageId, *m.Name), ui.State(*m.State), ui.Text(source(r, &m)),
 				ui.Text(*m.Architecture), date(m.CreationDate), ui.Buttons(launch(r, &m, "")...))

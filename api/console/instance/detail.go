@@ -2,7 +2,6 @@ package instance
 
 import (
 	"cmp"
-	"net/url"
 	"slices"
 
 	"al.essio.dev/pkg/shellescape"
@@ -132,8 +131,8 @@ func tagValue(i *wire.Instance, key string) string {
 
 // memory returns a dash if the user cannot read the instance's type.
 func memory(r *page.Request, i *wire.Instance) ui.Value {
-	out, err := page.Call[wire.DescribeInstanceTypesOutput](r, "ec2:DescribeInstanceTypes",
-		page.Params("InstanceType.1", *i.InstanceType))
+	out, err := r.Call[wire.DescribeInstanceTypesOutput](
+		&wire.DescribeInstanceTypesInput{InstanceTypes: []string{*i.InstanceType}})
 	if err != nil || len(out.InstanceTypes) == 0 {
 		return ui.Value{}
 	}
@@ -216,12 +215,11 @@ func volumes(r *page.Request, i *wire.Instance) ui.Section {
 	described := map[string]wire.Volume{}
 	var failure ui.Component
 	if ids != nil {
-		out, err := page.Call[wire.DescribeVolumesOutput](r, "ec2:DescribeVolumes",
-			page.Members(url.Values{}, "VolumeId", ids))
+		out, err := r.Call[wire.DescribeVolumesOutput](&wire.DescribeVolumesInput{VolumeIds: ids})
 		if err != nil {
 			failure = ui.Failed(err)
 		}
-		for _, v := range query.Val(out).Volumes {
+		for _, v := range out.Volumes {
 			described[*v.VolumeId] = v
 		}
 	}

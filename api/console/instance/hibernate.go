@@ -19,15 +19,14 @@ func hibernateAction(r *page.Request, id string) ui.Action {
 }
 
 func hibernateForm(r *page.Request) (*ui.Page, error) {
-	p, _, err := confirmation(r, ui.Form{Submit: "Hibernate", Permission: "ec2:StopInstances"})
-	if err != nil {
-		return nil, err
-	}
-	p.Intro = "The memory is saved, and programs continue at the next start. It is discarded if you attach, detach or " +
-		"resize a volume meanwhile. A public address is released unless it is an Elastic IP."
-	return p, nil
+	c, _, err := about(r, ui.Confirmation{Verb: "Hibernate", Permission: "ec2:StopInstances",
+		Effect: "The memory is saved, and programs continue at the next start. It is discarded if you attach, detach or " +
+			"resize a volume meanwhile. A public address is released unless it is an Elastic IP."})
+	return c.Page(), err
 }
 
 func hibernate(r *page.Request) (page.Outcome, error) {
-	return r.Each(afterwards(r), "Hibernating", batch(r, "ec2:StopInstances", selected(r), "Hibernate", "true"))
+	return r.Each(afterwards(r), "Hibernating", batch(r, selected(r), func(ids []string) any {
+		return &wire.StopInstancesInput{InstanceIds: ids, Hibernate: new(true)}
+	}))
 }

@@ -78,7 +78,7 @@ func linkTo(i *wire.Instance) ui.Value { return ui.Link(title(i), ui.Resource(*i
 
 // imageOf returns an instance's image, or nil if it is gone or the user may not see it.
 func imageOf(r *page.Request, i *wire.Instance) *wire.Image {
-	images, err := lookup.ImagesP(r, page.Params("ImageId.1", query.Val(i.ImageId)))
+	images, err := lookup.Images(r, wire.DescribeImagesInput{ImageIds: []string{query.Val(i.ImageId)}})
 	if err != nil || len(images) == 0 {
 		return nil
 	}

@@ -67,7 +67,7 @@ func rememberKey(r *page.Request, name string) *http.Cookie {
 	if name == "" {
 		return nil
 	}
-	out, err := page.Call[wire.DescribeKeyPairsOutput](r, "ec2:DescribeKeyPairs", page.Params("KeyName.1", name))
+	out, err := r.Call[wire.DescribeKeyPairsOutput](&wire.DescribeKeyPairsInput{KeyNames: []string{name}})
 	if err != nil || len(out.KeyPairs) == 0 {
 		return nil
 	}
@@ -76,13 +76,14 @@ func rememberKey(r *page.Request, name string) *http.Cookie {
 }
 
 // createKey returns the private key of a new key pair.
-func (c *created) createKey(r *page.Request, name, keyType string) (string, error) {
-	out, err := page.Call[wire.CreateKeyPairOutput](r, "ec2:CreateKeyPair",
-		page.Params("KeyName", name, "KeyType", keyType))
+func createKey(r *page.Request, name, keyType string) (string, error) {
+	out, err := r.Call[wire.CreateKeyPairOutput](&wire.CreateKeyPairInput{KeyName: &name, KeyType: &keyType})
 	if err != nil {
 		return "", page.InField(newKeyName, err)
 	}
-	*c = append(*c, deletion{"ec2:DeleteKeyPair", "KeyPairId", *out.KeyPairId})
+	r.OnFailure(ui.Named(*out.KeyPairId, name), func() error {
+		return r.Exec(&wire.DeleteKeyPairInput{KeyPairId: out.KeyPairId})
+	})
 	return *out.KeyMaterial, nil
 }
 

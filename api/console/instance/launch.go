@@ -11,6 +11,7 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 func launchForm(r *page.Request) (*ui.Page, error) {
@@ -78,7 +79,7 @@ func preview(r *page.Request, fields []ui.Field, rootDevice string) (ui.Componen
 		return nil, []ui.Component{ui.Notice{Tone: ui.Warning, Text: ui.Failed(err).Text}}
 	}
 	s.groups, s.rootDevice = groups, rootDevice
-	shown := []ui.Component{ui.Code{Label: "The same with the AWS CLI", Text: s.request().command(r.Site)}}
+	shown := []ui.Component{ui.Code{Label: "The same with the AWS CLI", Text: s.command(r.Site)}}
 	if values[passwordName] != "" {
 		shown = append(shown, ui.Paragraph("The command does not set the serial console password."))
 	}
@@ -98,7 +99,7 @@ func launch(r *page.Request) (page.Outcome, error) {
 	}
 	s.groups = lookup.PostedGroups(r)
 	if s.rootSize > 0 {
-		images, err := lookup.ImagesP(r, page.Params("ImageId.1", s.image))
+		images, err := lookup.Images(r, wire.DescribeImagesInput{ImageIds: []string{s.image}})
 		if err != nil {
 			return page.Outcome{}, err
 		}
@@ -110,29 +111,24 @@ func launch(r *page.Request) (page.Outcome, error) {
 			return page.Outcome{}, err
 		}
 	}
-	var c created
-	outcome, err := c.launch(r, s)
-	if err != nil {
-		return outcome, c.undo(r, err)
-	}
-	return outcome, nil
+	return s.launch(r)
 }
 
 // launch creates the key pair, the group and the template that s asks for, and then its instances.
-func (c *created) launch(r *page.Request, s spec) (o page.Outcome, err error) {
+func (s spec) launch(r *page.Request) (o page.Outcome, err error) {
 	var privateKey string
 	if s.newKey {
-		if privateKey, err = c.createKey(r, s.key, keyTypeFor(r, s.image)); err != nil {
+		if privateKey, err = createKey(r, s.key, keyTypeFor(r, s.image)); err != nil {
 			return o, err
 		}
 	}
 	if s.sshSources != nil {
-		if s.groups, err = c.allowSSH(r, s); err != nil {
+		if s.groups, err = s.allowSSH(r); err != nil {
 			return o, err
 		}
 	}
 	if s.template != "" {
-		if err = c.saveTemplate(r, s); err != nil {
+		if err = s.saveTemplate(r); err != nil {
 			return o, err
 		}
 	}
@@ -149,11 +145,9 @@ func (c *created) launch(r *page.Request, s spec) (o page.Outcome, err error) {
 }
 
 func (s spec) run(r *page.Request) (page.Outcome, error) {
-	params := s.request().params
-	if token := r.ClientToken(); token != "" {
-		params.Set("ClientToken", token)
-	}
-	out, err := page.Call[wire.RunInstancesOutput](r, "ec2:RunInstances", params)
+	in := s.input()
+	in.ClientToken = service.Optional(r.ClientToken())
+	out, err := r.Call[wire.RunInstancesOutput](in)
 	switch {
 	case err != nil:
 		return page.Outcome{}, err

@@ -1,7 +1,6 @@
 package instance
 
 import (
-	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/instance/summary"
+	"eucad/api/ec2/wire"
 	"eucad/store/cloud"
 )
 
@@ -18,15 +18,11 @@ var columns = []string{"Name", "State", "Type", "Zone", "Private IP", "Public IP
 
 // list works on summaries and makes rows only for the visible page, because an account can have many instances.
 func (s Sources) list(r *page.Request) (*ui.Page, error) {
-	out, err := r.Query("ec2:DescribeInstances", nil)
+	answer, err := r.Call[summary.Answer](&wire.DescribeInstancesInput{})
 	if err != nil {
 		return nil, err
 	}
-	answer, ok := out.(summary.Answer)
-	if !ok {
-		return nil, fmt.Errorf("ec2:DescribeInstances: a %T has no summaries", out)
-	}
-	all := answer.Summaries()
+	all := (*answer).Summaries()
 	slices.Reverse(all)
 	view := r.View(columns)
 	matches, filters := narrow(all, view)

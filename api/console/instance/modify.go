@@ -52,7 +52,7 @@ func changeType(r *page.Request) (page.Outcome, error) {
 	if name == "" {
 		return page.Outcome{}, page.Invalid("InstanceType", "Choose a type.")
 	}
-	err := r.Do(modify, "InstanceId", id, "InstanceType.Value", name)
+	err := r.Exec(&wire.ModifyInstanceAttributeInput{InstanceId: &id, InstanceType: &wire.AttributeValue{Value: &name}})
 	return page.Done(ui.Resource(id).URL, "Changed the type to %s.", name), err
 }
 
@@ -93,18 +93,18 @@ func changeGroups(r *page.Request) (page.Outcome, error) {
 	if len(groups) == 0 {
 		return page.Outcome{}, page.Invalid(lookup.GroupsName, "Choose at least one security group.")
 	}
-	params := page.Members(page.Params("InstanceId", *i.InstanceId), "GroupId", groups)
 	if len(i.NetworkInterfaces) > 1 {
-		params = page.Members(page.Params("NetworkInterfaceId", *i.NetworkInterfaces[0].NetworkInterfaceId),
-			"SecurityGroupId", groups)
+		err = r.Exec(&wire.ModifyNetworkInterfaceAttributeInput{Groups: groups,
+			NetworkInterfaceId: i.NetworkInterfaces[0].NetworkInterfaceId})
+	} else {
+		err = r.Exec(&wire.ModifyInstanceAttributeInput{InstanceId: i.InstanceId, Groups: groups})
 	}
-	_, err = r.Query(groupsPermission(i), params)
 	return page.Done(linkTo(i).URL, "Changed the security groups."), err
 }
 
 func isProtected(r *page.Request, id string) (bool, error) {
-	out, err := page.Call[wire.DescribeInstanceAttributeOutput](r, "ec2:DescribeInstanceAttribute",
-		page.Params("InstanceId", id, "Attribute", "disableApiTermination"))
+	out, err := r.Call[wire.DescribeInstanceAttributeOutput](
+		&wire.DescribeInstanceAttributeInput{InstanceId: &id, Attribute: new("disableApiTermination")})
 	if err != nil {
 		return false, err
 	}
@@ -133,6 +133,7 @@ func changeProtection(r *page.Request) (page.Outcome, error) {
 	if on {
 		word = "on"
 	}
-	err := r.Do(modify, "InstanceId", id, "DisableApiTermination.Value", strconv.FormatBool(on))
+	err := r.Exec(&wire.ModifyInstanceAttributeInput{InstanceId: &id,
+		DisableApiTermination: &wire.AttributeBooleanValue{Value: &on}})
 	return page.Done(ui.Resource(id).URL, "Turned termination protection %s.", word), err
 }

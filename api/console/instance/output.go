@@ -25,8 +25,7 @@ func output(r *page.Request) (*ui.Page, error) {
 }
 
 func consoleOutput(r *page.Request, id string) ui.Component {
-	out, err := page.Call[wire.GetConsoleOutputOutput](r, "ec2:GetConsoleOutput",
-		page.Params("InstanceId", id, "Latest", "true"))
+	out, err := r.Call[wire.GetConsoleOutputOutput](&wire.GetConsoleOutputInput{InstanceId: &id, Latest: new(true)})
 	if err != nil {
 		return ui.Failed(err)
 	}

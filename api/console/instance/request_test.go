@@ -12,7 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"eucad/api/console/page"
+	"eucad/api/ec2/wire"
+	"eucad/api/protocol"
 	"eucad/store/cloud"
 )
 
@@ -50,7 +51,7 @@ func sentBy(t *testing.T, command string) url.Values {
 		"--iam-instance-profile": "IamInstanceProfile", "--instance-market-options": "InstanceMarketOptions",
 		"--network-interfaces": "NetworkInterface", "--tag-specifications": "TagSpecification"}
 	params, flag := url.Values{}, ""
-	var groups []string
+	groups := 0
 	for _, word := range strings.Split(strings.TrimSuffix(string(out), "\x00"), "\x00")[2:] {
 		switch name, isJSON := structures[flag]; {
 		case strings.HasPrefix(word, "-"):
@@ -66,7 +67,8 @@ func sentBy(t *testing.T, command string) url.Values {
 		case flag == "--count":
 			params["MinCount"], params["MaxCount"] = []string{word}, []string{word}
 		case flag == "--security-group-ids":
-			groups = append(groups, word)
+			groups++
+			params.Set(fmt.Sprint("SecurityGroupId.", groups), word)
 		case flag != "--region":
 			params.Add(texts[flag], word)
 		}
@@ -74,7 +76,7 @@ func sentBy(t *testing.T, command string) url.Values {
 	if params.Has("UserData") {
 		params.Set("UserData", base64.StdEncoding.EncodeToString([]byte(params.Get("UserData"))))
 	}
-	return page.Members(params, "SecurityGroupId", groups)
+	return params
 }
 
 func TestCommandEqualsRequest(t *testing.T) {
@@ -86,9 +88,12 @@ func TestCommandEqualsRequest(t *testing.T) {
 		if i > 1 {
 			s.subnet, s.groups = "subnet-1", []string{"sg-1", "sg-2"}
 		}
-		q := s.request()
-		command := q.command(cloud.Site{Region: "test-1"})
-		if got, want := sentBy(t, command).Encode(), q.params.Encode(); got != want {
+		sent, err := url.ParseQuery(string(protocol.Internal("", wire.Model, "RunInstances", s.input()).Form.Encode()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		command := s.command(cloud.Site{Region: "test-1"})
+		if got, want := sentBy(t, command).Encode(), sent.Encode(); got != want {
 			t.Errorf("%s\nsends %s\nwant  %s", command, got, want)
 		}
 	}

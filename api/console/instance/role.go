@@ -54,11 +54,12 @@ func changeRole(r *page.Request) (page.Outcome, error) {
 	case name:
 		return page.Done(home, "The role is unchanged."), nil
 	case "":
-		return attached, r.Do(associateProfile, "InstanceId", *i.InstanceId, "IamInstanceProfile.Name", name)
+		return attached, r.Exec(&wire.AssociateIamInstanceProfileInput{InstanceId: i.InstanceId,
+			IamInstanceProfile: &wire.IamInstanceProfileSpecification{Name: &name}})
 	}
-	out, err := page.Call[wire.DescribeIamInstanceProfileAssociationsOutput](r,
-		"ec2:DescribeIamInstanceProfileAssociations",
-		lookup.FiltersP("instance-id", *i.InstanceId, "state", "associating,associated"))
+	out, err := r.Call[wire.DescribeIamInstanceProfileAssociationsOutput](
+		&wire.DescribeIamInstanceProfileAssociationsInput{Filters: lookup.Filters("instance-id", *i.InstanceId, "state",
+			"associating,associated")})
 	if err != nil {
 		return page.Outcome{}, err
 	} else if len(out.IamInstanceProfileAssociations) == 0 {
@@ -66,7 +67,8 @@ func changeRole(r *page.Request) (page.Outcome, error) {
 	}
 	id := *out.IamInstanceProfileAssociations[0].AssociationId
 	if name == "" {
-		return page.Done(home, "Detached the role."), r.Do("ec2:DisassociateIamInstanceProfile", "AssociationId", id)
+		return page.Done(home, "Detached the role."), r.Exec(&wire.DisassociateIamInstanceProfileInput{AssociationId: &id})
 	}
-	return attached, r.Do(replaceProfile, "AssociationId", id, "IamInstanceProfile.Name", name)
+	return attached, r.Exec(&wire.ReplaceIamInstanceProfileAssociationInput{AssociationId: &id,
+		IamInstanceProfile: &wire.IamInstanceProfileSpecification{Name: &name}})
 }

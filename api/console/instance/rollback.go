@@ -9,7 +9,7 @@ import (
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
-	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store/cloud"
 )
 
@@ -20,9 +20,9 @@ const (
 
 // rootReplacements returns an instance's replacements of its root volume, oldest first.
 func rootReplacements(r *page.Request, id string) ([]wire.ReplaceRootVolumeTask, error) {
-	out, err := page.Call[wire.DescribeReplaceRootVolumeTasksOutput](r, "ec2:DescribeReplaceRootVolumeTasks",
-		lookup.FiltersP("instance-id", id))
-	tasks := query.Val(out).ReplaceRootVolumeTasks
+	out, err := r.Call[wire.DescribeReplaceRootVolumeTasksOutput](
+		&wire.DescribeReplaceRootVolumeTasksInput{Filters: lookup.Filters("instance-id", id)})
+	tasks := out.ReplaceRootVolumeTasks
 	ui.SortFunc(tasks, func(a, b wire.ReplaceRootVolumeTask) int { return strings.Compare(*a.StartTime, *b.StartTime) })
 	return tasks, err
 }
@@ -39,9 +39,8 @@ func lastRollback(r *page.Request, id string) ui.Component {
 // rollbackField offers the snapshots of an instance's root volumes, newest first, and the state at launch.
 func rollbackField(r *page.Request, roots []string) (ui.Field, error) {
 	snapshots, err := lookup.Among(roots, func(ids []string) ([]wire.Snapshot, error) {
-		params := lookup.OnlyP("volume-id", ids)
-		params.Set("Owner.1", "self")
-		return lookup.SnapshotsP(r, params)
+		return lookup.Snapshots(r, wire.DescribeSnapshotsInput{Filters: lookup.Only("volume-id", ids),
+			OwnerIds: []string{"self"}})
 	})
 	ui.SortFunc(snapshots, func(a, b wire.Snapshot) int { return b.StartTime.Compare(*a.StartTime) })
 	f := ui.Field{Name: "SnapshotId", Label: "Roll back to", Type: ui.Select, Required: true, Value: r.Value("snapshot"),
@@ -61,22 +60,22 @@ func (s Sources) rollbackForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &ui.Page{Title: "Roll back the root volume?", Parent: linkTo(i)}
+	c := ui.Confirmation{Verb: "Roll back", What: "the root volume", Parent: linkTo(i), Permission: replaceRoot}
 	if state := stateOf(i); state != cloud.Running {
-		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning,
-			Text: "The instance is " + string(state) + ". Its root volume can be rolled back only while it is running."}}
-		return p, nil
+		c.Effect = "The instance is " + string(state) + ". Its root volume can be rolled back only while it is running."
+		c.Refused = true
+		return c.Page(), nil
 	}
 	former, err := s.FormerRoots(r.Context(), *i.InstanceId)
 	if err != nil {
 		return nil, err
 	}
 	f, err := rollbackField(r, append(former, lookup.RootVolume(i)))
-	p.Intro = "The instance reboots with a new root volume. It keeps its addresses and its other volumes."
-	p.Form = &ui.Form{Submit: "Roll back", Danger: true, Permission: replaceRoot, Fields: []ui.Field{f,
+	c.Effect = "The instance reboots with a new root volume. It keeps its addresses and its other volumes."
+	c.Fields = []ui.Field{f,
 		{Name: "DeleteReplacedRootVolume", Label: "Delete the current root volume", Type: ui.Checkbox,
-			Help: "Otherwise " + lookup.RootVolume(i) + " is detached and keeps its data."}}}
-	return p, err
+			Help: "Otherwise " + lookup.RootVolume(i) + " is detached and keeps its data."}}
+	return c.Page(), err
 }
 
 func rollback(r *page.Request) (page.Outcome, error) {
@@ -87,7 +86,7 @@ func rollback(r *page.Request) (page.Outcome, error) {
 	case launchState:
 		snapshot = ""
 	}
-	err := r.Do(replaceRoot, "InstanceId", id, "SnapshotId", snapshot, "ClientToken", r.ClientToken(),
-		"DeleteReplacedRootVolume", r.Value("DeleteReplacedRootVolume"))
+	err := r.Exec(r.Bind(&wire.CreateReplaceRootVolumeTaskInput{InstanceId: &id, SnapshotId: service.Optional(snapshot),
+		ClientToken: service.Optional(r.ClientToken())}, "DeleteReplacedRootVolume"))
 	return page.Done(ui.Resource(id).URL, "Rolling back the root volume."), err
 }

@@ -4,9 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/netip"
-	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"eucad/api/console/cache"
@@ -115,8 +113,8 @@ func (s spec) destination(r *page.Request) (d destination, err error) {
 		subnets, err = lookup.AllSubnets(r, "default-for-az", "true")
 	} else {
 		var out *wire.DescribeSubnetsOutput
-		out, err = page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", page.Params("SubnetId.1", s.subnet))
-		subnets = query.Val(out).Subnets
+		out, err = r.Call[wire.DescribeSubnetsOutput](&wire.DescribeSubnetsInput{SubnetIds: []string{s.subnet}})
+		subnets = out.Subnets
 	}
 	if err != nil {
 		return d, err
@@ -134,14 +132,9 @@ func (s spec) destination(r *page.Request) (d destination, err error) {
 	return d, err
 }
 
-func describeGroups(r *page.Request, params url.Values) ([]wire.SecurityGroup, error) {
-	out, err := page.Call[wire.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups", params)
-	return query.Val(out).SecurityGroups, err
-}
-
 // allowSSH returns the launch's groups, and one that allows SSH from its sources. A rule in one of the chosen groups
 // would also open other instances.
-func (c *created) allowSSH(r *page.Request, s spec) ([]string, error) {
+func (s spec) allowSSH(r *page.Request) ([]string, error) {
 	d, err := s.destination(r)
 	if err != nil {
 		return nil, err
@@ -151,40 +144,42 @@ func (c *created) allowSSH(r *page.Request, s spec) ([]string, error) {
 			return append(slices.DeleteFunc(d.chosen, func(id string) bool { return id == *g.GroupId }), *g.GroupId), nil
 		}
 	}
-	id, err := c.createSSHGroup(r, *d.subnet.VpcId, s.sshSources)
+	id, err := createSSHGroup(r, *d.subnet.VpcId, s.sshSources)
 	return append(d.chosen, id), page.InField(allowSSHName, err)
 }
 
-func (c *created) createSSHGroup(r *page.Request, vpc string, sources []netip.Prefix) (string, error) {
-	out, err := page.Call[wire.CreateSecurityGroupOutput](r, "ec2:CreateSecurityGroup", page.Params("VpcId", vpc,
-		"GroupName", sshGroupPrefix+strings.ToLower(rand.Text()[:6]), "GroupDescription", "SSH, added at a launch"))
+func createSSHGroup(r *page.Request, vpc string, sources []netip.Prefix) (string, error) {
+	out, err := r.Call[wire.CreateSecurityGroupOutput](&wire.CreateSecurityGroupInput{VpcId: &vpc,
+		GroupName: new(sshGroupPrefix + strings.ToLower(rand.Text()[:6])), Description: new("SSH, added at a launch")})
 	if err != nil {
 		return "", err
 	}
-	id, port := *out.GroupId, strconv.Itoa(sshPort)
-	*c = append(*c, deletion{"ec2:DeleteSecurityGroup", "GroupId", id})
-	groups, err := describeGroups(r, page.Params("GroupId.1", id))
+	id := out.GroupId
+	r.OnFailure(ui.Resource(*id), func() error { return r.Exec(&wire.DeleteSecurityGroupInput{GroupId: id}) })
+	created, err := r.Call[wire.DescribeSecurityGroupsOutput](&wire.DescribeSecurityGroupsInput{GroupIds: []string{*id}})
 	if err != nil {
 		return "", err
 	}
-	for _, rule := range groups[0].IpPermissionsEgress { // it would lift the limits of the instance's other groups
-		if _, err := r.Query("ec2:RevokeSecurityGroupEgress", ruleParams(id, "-1", "", rangesOf(rule))); err != nil {
+	// Its outbound rules would lift the limits of the instance's other groups.
+	for _, rule := range created.SecurityGroups[0].IpPermissionsEgress {
+		err := r.Exec(&wire.RevokeSecurityGroupEgressInput{GroupId: id, IpPermissions: rulesFor("-1", nil, rangesOf(rule))})
+		if err != nil {
 			return "", err
 		}
 	}
-	_, err = r.Query("ec2:AuthorizeSecurityGroupIngress", ruleParams(id, "tcp", port, sources))
-	return id, err
+	return *id, r.Exec(&wire.AuthorizeSecurityGroupIngressInput{GroupId: id,
+		IpPermissions: rulesFor("tcp", new(int64(sshPort)), sources)})
 }
 
-func ruleParams(group, protocol, port string, ranges []netip.Prefix) url.Values {
-	pairs := []string{"GroupId", group}
-	for n, p := range ranges {
-		rule, member := fmt.Sprintf("IpPermissions.%d.", n+1), "IpRanges.1.CidrIp"
+func rulesFor(protocol string, port *int64, ranges []netip.Prefix) (rules []wire.IpPermission) {
+	for _, p := range ranges {
+		rule := wire.IpPermission{IpProtocol: &protocol, FromPort: port, ToPort: port}
 		if p.Addr().Is6() {
-			member = "Ipv6Ranges.1.CidrIpv6"
+			rule.Ipv6Ranges = []wire.Ipv6Range{{CidrIpv6: new(p.String())}}
+		} else {
+			rule.IpRanges = []wire.IpRange{{CidrIp: new(p.String())}}
 		}
-		pairs = append(pairs, rule+"IpProtocol", protocol, rule+"FromPort", port, rule+"ToPort", port,
-			rule+member, p.String())
+		rules = append(rules, rule)
 	}
-	return page.Params(pairs...)
+	return rules
 }

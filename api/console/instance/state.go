@@ -1,7 +1,6 @@
 package instance
 
 import (
-	"net/url"
 	"slices"
 
 	"eucad/api/console/lookup"
@@ -30,27 +29,24 @@ func terminateAction(r *page.Request, id string) ui.Action {
 	return r.Action("Terminate", page.URL("/instances/terminate", "id", id), "ec2:TerminateInstances").As(ui.Danger)
 }
 
-// confirmation returns a page that asks before an action on the selected instances, and the instances.
-func confirmation(r *page.Request, form ui.Form) (*ui.Page, []wire.Instance, error) {
+// about returns c as a question about the selected instances, and the instances.
+func about(r *page.Request, c ui.Confirmation) (ui.Confirmation, []wire.Instance, error) {
 	ids, err := r.IDs()
 	if err != nil {
-		return nil, nil, err
+		return c, nil, err
 	}
-	instances, err := lookup.InstancesP(r, page.Members(url.Values{}, "InstanceId", ids))
-	if err != nil {
-		return nil, nil, err
-	}
+	instances, err := lookup.Instances(r, wire.DescribeInstancesInput{InstanceIds: ids})
 	if len(instances) == 1 {
 		i := &instances[0]
-		return &ui.Page{Title: form.Submit + " " + tag.Label(*i.InstanceId, i.Tags) + "?", Parent: linkTo(i), Form: &form},
-			instances, nil
+		c.What, c.Parent = tag.Label(*i.InstanceId, i.Tags), linkTo(i)
+		return c, instances, err
 	}
 	t := ui.Table{Label: "Instances", Columns: []string{"Name", "State"}}
 	for _, i := range instances {
 		t.Add("", ui.Named(*i.InstanceId, tag.Name(i.Tags)), ui.State(*i.State.Name))
 	}
-	return &ui.Page{Title: form.Submit + " these instances?", Parent: parent, Body: []ui.Component{t}, Form: &form},
-		instances, nil
+	c.What, c.Parent, c.Body = "these instances", parent, []ui.Component{t}
+	return c, instances, err
 }
 
 // selected returns the request's IDs, or none if page.Request.Each will refuse them.
@@ -69,48 +65,45 @@ func afterwards(r *page.Request) string {
 
 // batch calls an action for all ids at once, because the API allows few calls a second, and returns a function for
 // page.Request.Each. One instance can fail the whole call, so the function then tries each instance alone.
-func batch(r *page.Request, action string, ids []string, pairs ...string) func(id string) error {
-	call := func(ids ...string) error {
-		_, err := r.Query(action, page.Members(page.Params(pairs...), "InstanceId", ids))
-		return err
-	}
-	if len(ids) > 1 && call(ids...) == nil {
+func batch(r *page.Request, ids []string, input func(ids []string) any) func(id string) error {
+	if len(ids) > 1 && r.Exec(input(ids)) == nil {
 		return func(string) error { return nil }
 	}
-	return func(id string) error { return call(id) }
+	return func(id string) error { return r.Exec(input([]string{id})) }
 }
 
 func start(r *page.Request) (page.Outcome, error) {
-	return r.Each(r.Back(), "Starting", batch(r, "ec2:StartInstances", selected(r)))
+	return r.Each(r.Back(), "Starting", batch(r, selected(r), func(ids []string) any {
+		return &wire.StartInstancesInput{InstanceIds: ids}
+	}))
 }
 
 func stopForm(r *page.Request) (*ui.Page, error) {
-	p, instances, err := confirmation(r, ui.Form{Submit: "Stop", Permission: "ec2:StopInstances", Fields: []ui.Field{
+	c, instances, err := about(r, ui.Confirmation{Verb: "Stop", Permission: "ec2:StopInstances", Fields: []ui.Field{
 		{Name: "Force", Label: "Power off at once", Type: ui.Checkbox,
 			Help: "The guest does not shut down, and may lose data that it has not written yet."}}})
 	if err != nil {
 		return nil, err
 	}
-	p.Intro = "Volumes and private addresses stay. A public address is released unless it is an Elastic IP."
+	c.Effect = "Volumes and private addresses stay. A public address is released unless it is an Elastic IP."
 	if slices.ContainsFunc(instances, func(i wire.Instance) bool {
 		return stateOf(&i) == cloud.Stopping && lookup.Hibernated(&i)
 	}) {
-		p.Form.Fields[0].Help += " An instance that is still hibernating loses its memory."
+		c.Fields[0].Help += " An instance that is still hibernating loses its memory."
 	}
-	return p, nil
+	return c.Page(), nil
 }
 
 func stop(r *page.Request) (page.Outcome, error) {
-	return r.Each(afterwards(r), "Stopping", batch(r, "ec2:StopInstances", selected(r), "Force", r.Value("Force")))
+	return r.Each(afterwards(r), "Stopping", batch(r, selected(r), func(ids []string) any {
+		return &wire.StopInstancesInput{InstanceIds: ids, Force: new(r.Checked("Force"))}
+	}))
 }
 
 func rebootForm(r *page.Request) (*ui.Page, error) {
-	p, _, err := confirmation(r, ui.Form{Submit: "Reboot", Permission: "ec2:RebootInstances"})
-	if err != nil {
-		return nil, err
-	}
-	p.Intro = "The guest shuts down and starts again. Its disks and addresses stay."
-	return p, nil
+	c, _, err := about(r, ui.Confirmation{Verb: "Reboot", Permission: "ec2:RebootInstances",
+		Effect: "The guest shuts down and starts again. Its disks and addresses stay."})
+	return c.Page(), err
 }
 
 func reboot(r *page.Request) (page.Outcome, error) {
@@ -118,7 +111,7 @@ func reboot(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	instances, err := lookup.InstancesP(r, page.Members(url.Values{}, "InstanceId", ids))
+	instances, err := lookup.Instances(r, wire.DescribeInstancesInput{InstanceIds: ids})
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -127,7 +120,9 @@ func reboot(r *page.Request) (page.Outcome, error) {
 		states[*instances[n].InstanceId] = stateOf(&instances[n])
 	}
 	running := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return states[id] != cloud.Running })
-	rebootOne := batch(r, "ec2:RebootInstances", running)
+	rebootOne := batch(r, running, func(ids []string) any {
+		return &wire.RebootInstancesInput{InstanceIds: ids}
+	})
 	return r.Each(afterwards(r), "Rebooting", func(id string) error {
 		if states[id] != cloud.Running { // the API reports success for some of these, and does nothing
 			return cloud.Faultf("IncorrectState", "The instance '%s' is %s and cannot be rebooted.", id, states[id])
@@ -137,12 +132,12 @@ func reboot(r *page.Request) (page.Outcome, error) {
 }
 
 func terminateForm(r *page.Request) (*ui.Page, error) {
-	p, instances, err := confirmation(r, ui.Form{Submit: "Terminate", Danger: true, Permission: "ec2:TerminateInstances"})
+	c, instances, err := about(r, ui.Confirmation{Verb: "Terminate", Permission: "ec2:TerminateInstances"})
 	if err != nil {
 		return nil, err
 	}
-	p.Intro = "A terminated instance cannot be started again, and its instance store is erased."
-	p.Body = append(p.Body, lookup.Termination(instances)...)
+	c.Effect = "A terminated instance cannot be started again, and its instance store is erased."
+	c.Body = append(c.Body, lookup.Termination(instances)...)
 	spot := ui.Notice{Tone: ui.Warning, Title: "If a Spot request is persistent, it launches a replacement. Check:"}
 	for _, i := range instances {
 		if i.SpotInstanceRequestId != nil {
@@ -150,11 +145,13 @@ func terminateForm(r *page.Request) (*ui.Page, error) {
 		}
 	}
 	if spot.Items != nil {
-		p.Body = append(p.Body, spot)
+		c.Body = append(c.Body, spot)
 	}
-	return p, nil
+	return c.Page(), nil
 }
 
 func terminate(r *page.Request) (page.Outcome, error) {
-	return r.Each(afterwards(r), "Terminating", batch(r, "ec2:TerminateInstances", selected(r)))
+	return r.Each(afterwards(r), "Terminating", batch(r, selected(r), func(ids []string) any {
+		return &wire.TerminateInstancesInput{InstanceIds: ids}
+	}))
 }

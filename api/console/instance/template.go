@@ -1,9 +1,11 @@
 package instance
 
 import (
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
+	"eucad/api/service"
 )
 
 const createTemplate = "ec2:CreateLaunchTemplate"
@@ -13,18 +15,20 @@ var templateField = ui.Field{Name: "LaunchTemplateName", Label: "Also save as th
 		"number of instances, the subnet and the serial console password."}
 
 // saveTemplate saves the settings of a launch, which have the same parameters in a template.
-func (c *created) saveTemplate(r *page.Request, s spec) error {
+func (s spec) saveTemplate(r *page.Request) error {
 	s.subnet, s.userData = "", s.templateData
-	params := page.Params("LaunchTemplateName", s.template, "ClientToken", r.ClientToken())
-	for name, values := range s.request().params {
-		if name != "MinCount" && name != "MaxCount" {
-			params["LaunchTemplateData."+name] = values
-		}
+	data, err := lookup.Recast[wire.RequestLaunchTemplateData](s.input())
+	if err != nil {
+		return err
 	}
-	out, err := page.Call[wire.CreateLaunchTemplateOutput](r, createTemplate, params)
+	out, err := r.Call[wire.CreateLaunchTemplateOutput](&wire.CreateLaunchTemplateInput{LaunchTemplateName: &s.template,
+		ClientToken: service.Optional(r.ClientToken()), LaunchTemplateData: &data})
 	if err != nil {
 		return page.InField(templateField.Name, err)
 	}
-	*c = append(*c, deletion{"ec2:DeleteLaunchTemplate", "LaunchTemplateId", *out.LaunchTemplate.LaunchTemplateId})
+	id := out.LaunchTemplate.LaunchTemplateId
+	r.OnFailure(ui.Named(*id, s.template), func() error {
+		return r.Exec(&wire.DeleteLaunchTemplateInput{LaunchTemplateId: id})
+	})
 	return nil
 }

@@ -11,8 +11,8 @@ import (
 )
 
 func userData(r *page.Request, id string) (string, error) {
-	out, err := page.Call[wire.DescribeInstanceAttributeOutput](r, "ec2:DescribeInstanceAttribute",
-		page.Params("InstanceId", id, "Attribute", "userData"))
+	out, err := r.Call[wire.DescribeInstanceAttributeOutput](
+		&wire.DescribeInstanceAttributeInput{InstanceId: &id, Attribute: new("userData")})
 	if err != nil {
 		return "", err
 	}
@@ -53,8 +53,7 @@ func userDataForm(r *page.Request) (*ui.Page, error) {
 
 func changeUserData(r *page.Request) (page.Outcome, error) {
 	id := r.PathValue("id")
-	params := page.Params("InstanceId", id)
-	params.Set("UserData.Value", base64.StdEncoding.EncodeToString([]byte(r.Text("UserData")))) // also an empty one
-	_, err := r.Query(modify, params)
+	err := r.Exec(&wire.ModifyInstanceAttributeInput{InstanceId: &id, // an empty text is sent too
+		UserData: &wire.SecureBlobAttributeValue{Value: []byte(r.Text("UserData"))}})
 	return page.Done(ui.Resource(id).URL, "Saved the user data."), err
 }

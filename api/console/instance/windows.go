@@ -42,7 +42,7 @@ func windowsPassword(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	p := &ui.Page{Title: "Windows password", Parent: linkTo(i)}
-	out, err := page.Call[wire.GetPasswordDataOutput](r, getPassword, page.Params("InstanceId", *i.InstanceId))
+	out, err := r.Call[wire.GetPasswordDataOutput](&wire.GetPasswordDataInput{InstanceId: i.InstanceId})
 	switch {
 	case err != nil:
 		p.Body = []ui.Component{ui.Failed(err)}

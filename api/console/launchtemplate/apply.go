@@ -1,6 +1,7 @@
 package launchtemplate
 
 import (
+	"cmp"
 	"encoding/base64"
 	"slices"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store/cloud"
 )
 
@@ -27,13 +29,6 @@ func find[T any](list []T, test func(T) bool) *T {
 		return &list[n]
 	}
 	return nil
-}
-
-func optional(s string) *string {
-	if s == "" {
-		return nil
-	}
-	return &s
 }
 
 func (e *Editor) primary() *nic {
@@ -73,11 +68,11 @@ func (e *Editor) apply() error {
 	for field, member := range map[string]**string{"ImageId": &d.ImageId, "InstanceType": &d.InstanceType,
 		"KeyName": &d.KeyName} {
 		if value, ok := e.changed(field); ok {
-			*member = optional(value)
+			*member = service.Optional(value)
 		}
 	}
 	if _, ok := e.changed("UserData"); ok {
-		d.UserData = optional(base64.StdEncoding.EncodeToString([]byte(r.Text("UserData"))))
+		d.UserData = service.Optional(base64.StdEncoding.EncodeToString([]byte(r.Text("UserData"))))
 	}
 	if name, ok := e.changed("IamInstanceProfile"); ok {
 		if d.IamInstanceProfile = nil; name != "" {
@@ -98,10 +93,17 @@ func (e *Editor) apply() error {
 		}
 		e.setName(name)
 	}
-	if err := e.applyNetwork(); err != nil {
+	if err := cmp.Or(e.applyNetwork(), e.applyRoot()); err != nil {
 		return err
 	}
-	return e.applyRoot()
+	// An empty list would be sent.
+	if len(d.TagSpecifications) == 0 {
+		d.TagSpecifications = nil
+	}
+	if len(d.BlockDeviceMappings) == 0 {
+		d.BlockDeviceMappings = nil
+	}
+	return nil
 }
 
 func (e *Editor) setName(name string) {
@@ -128,7 +130,7 @@ func (e *Editor) applyNetwork() error {
 		d.NetworkInterfaces, d.SecurityGroupIds = append(d.NetworkInterfaces, nic{DeviceIndex: new(int64)}), nil
 	}
 	if newSubnet {
-		e.primary().SubnetId = optional(subnet)
+		e.primary().SubnetId = service.Optional(subnet)
 	}
 	if newPublic {
 		if e.primary().AssociatePublicIpAddress = nil; public != "" {

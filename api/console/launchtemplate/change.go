@@ -49,7 +49,7 @@ func defaultForm(r *page.Request) (*ui.Page, error) {
 }
 
 func makeDefault(r *page.Request, version string) error {
-	return r.Do("ec2:ModifyLaunchTemplate", "LaunchTemplateId", r.PathValue("id"), "SetDefaultVersion", version)
+	return r.Exec(&wire.ModifyLaunchTemplateInput{LaunchTemplateId: new(r.PathValue("id")), DefaultVersion: &version})
 }
 
 func setDefault(r *page.Request) (page.Outcome, error) {
@@ -64,10 +64,9 @@ func deleteVersionForm(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	version := number(v.VersionNumber)
-	p := &ui.Page{Title: "Delete version " + version + "?", Parent: linkTo(t),
-		Intro: "Instances that were launched from it keep running.",
-		Body:  []ui.Component{affected(r, cannotLaunch, version)},
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteLaunchTemplateVersions"}}
+	p := ui.Confirmation{Verb: "Delete", What: "version " + version, Parent: linkTo(t),
+		Permission: "ec2:DeleteLaunchTemplateVersions", Effect: "Instances that were launched from it keep running.",
+		Body: []ui.Component{affected(r, cannotLaunch, version)}}.Page()
 	if *v.VersionNumber == *t.LatestVersionNumber {
 		p.Body = append(p.Body, affected(r, "These Auto Scaling groups will use an earlier version instead:", "$Latest"))
 	}
@@ -81,8 +80,8 @@ func deleteVersion(r *page.Request) (page.Outcome, error) {
 }
 
 func removeVersion(r *page.Request, id, version string) error {
-	out, err := page.Call[wire.DeleteLaunchTemplateVersionsOutput](r, "ec2:DeleteLaunchTemplateVersions",
-		page.Params("LaunchTemplateId", id, "LaunchTemplateVersion.1", version))
+	out, err := r.Call[wire.DeleteLaunchTemplateVersionsOutput](
+		&wire.DeleteLaunchTemplateVersionsInput{LaunchTemplateId: &id, Versions: []string{version}})
 	if err == nil && len(out.UnsuccessfullyDeletedLaunchTemplateVersions) > 0 {
 		err = cloud.Faultf("InvalidParameterValue", "%s",
 			*out.UnsuccessfullyDeletedLaunchTemplateVersions[0].ResponseError.Message)
@@ -95,10 +94,9 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 	if t == nil {
 		return nil, err
 	}
-	p := &ui.Page{Title: "Delete the launch template " + *t.LaunchTemplateName + "?", Parent: linkTo(t),
-		Intro: "All its versions are deleted. Instances that were launched from it keep running.",
-		Body:  []ui.Component{affected(r, cannotLaunch)},
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteLaunchTemplate"}}
+	p := ui.Confirmation{Verb: "Delete", What: "the launch template " + *t.LaunchTemplateName, Parent: linkTo(t),
+		Permission: "ec2:DeleteLaunchTemplate", Body: []ui.Component{affected(r, cannotLaunch)},
+		Effect: "All its versions are deleted. Instances that were launched from it keep running."}.Page()
 	owner.Add(p, owner.FromTags(t.Tags))
 	return p, nil
 }
@@ -106,5 +104,5 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 func remove(r *page.Request) (page.Outcome, error) {
 	id := r.PathValue("id")
 	return page.Done(parent.URL, "Deleted the launch template %s.", id),
-		r.Do("ec2:DeleteLaunchTemplate", "LaunchTemplateId", id)
+		r.Exec(&wire.DeleteLaunchTemplateInput{LaunchTemplateId: &id})
 }

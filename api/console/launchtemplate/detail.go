@@ -3,7 +3,6 @@ package launchtemplate
 import (
 	"encoding/json"
 	"slices"
-	"strconv"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
@@ -24,7 +23,8 @@ func detail(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		p.Body = []ui.Component{ui.Failed(err)}
 	} else {
-		group := page.URL("/auto-scaling-groups/create", "template", *t.LaunchTemplateId, "version", number(v.VersionNumber))
+		group := page.URL("/auto-scaling-groups/create", "template", *t.LaunchTemplateId, "version",
+			number(v.VersionNumber))
 		p.Actions = []ui.Action{button(r, "Edit", "/edit", v, "ec2:CreateLaunchTemplateVersion").As(ui.Primary),
 			button(r, "Launch instance", "/launch", v, "ec2:RunInstances"),
 			r.Action("Create Auto Scaling group", group, "autoscaling:CreateAutoScalingGroup")}
@@ -100,9 +100,9 @@ func groups(r *page.Request, t *wire.LaunchTemplate, v *wire.LaunchTemplateVersi
 
 func versions(r *page.Request, t *wire.LaunchTemplate) ui.Section {
 	table := ui.Table{Label: "Versions", Columns: []string{"Version", "Description", "Image", "Type", "Created", ""}}
-	out, err := page.Call[wire.DescribeLaunchTemplateVersionsOutput](r, "ec2:DescribeLaunchTemplateVersions",
-		page.Params("LaunchTemplateId", *t.LaunchTemplateId, "MaxResults", strconv.Itoa(page.PageSize),
-			"MaxVersion", r.Value("from")))
+	out, err := r.Call[wire.DescribeLaunchTemplateVersionsOutput](
+		&wire.DescribeLaunchTemplateVersionsInput{LaunchTemplateId: t.LaunchTemplateId,
+			MaxResults: new(int64(page.PageSize)), MaxVersion: r.Optional("from")})
 	if err != nil {
 		return ui.Box(table.Label, ui.Failed(err))
 	}

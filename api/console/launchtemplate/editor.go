@@ -2,9 +2,7 @@ package launchtemplate
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
-	"net/url"
 	"path"
 	"slices"
 	"strconv"
@@ -15,6 +13,7 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // An Editor makes a version of a launch template from a form.
@@ -28,11 +27,11 @@ type Editor struct {
 
 // Edit returns an Editor that starts from a version.
 func Edit(r *page.Request, v *wire.LaunchTemplateVersion) (*Editor, error) {
-	e := &Editor{r: r, source: v}
-	text, err := json.Marshal(v.LaunchTemplateData) // the types of the answer and the request have the same members
-	if err = cmp.Or(err, json.Unmarshal(text, &e.data)); err != nil {
+	data, err := lookup.Recast[wire.RequestLaunchTemplateData](v.LaunchTemplateData)
+	if err != nil {
 		return nil, err
 	}
+	e := &Editor{r: r, source: v, data: data}
 	d, nic := &e.data, query.Val(e.primary())
 	script, err := query.DecodeBase64(query.Val(d.UserData))
 	e.image = findImage(r, query.Val(d.ImageId))
@@ -65,7 +64,7 @@ func findImage(r *page.Request, id string) *wire.Image {
 	if !strings.HasPrefix(id, "ami-") {
 		return nil
 	}
-	images, _ := lookup.ImagesP(r, page.Params("ImageId.1", id))
+	images, _ := lookup.Images(r, wire.DescribeImagesInput{ImageIds: []string{id}})
 	return lookup.FindImage(images, id)
 }
 
@@ -120,25 +119,15 @@ func subnetField(r *page.Request, none string) (ui.Field, map[string]string, err
 	return f, vpcs, err
 }
 
-// request returns the parameters for the posted version.
-func (e *Editor) request(pairs ...string) (url.Values, error) {
-	if err := e.apply(); err != nil {
-		return nil, err
-	}
-	params := page.Params(append(pairs, "VersionDescription", e.r.Value("VersionDescription"),
-		"ClientToken", e.r.ClientToken())...)
-	lookup.Encode(params, "LaunchTemplateData", ".", &e.data)
-	return params, nil
-}
-
 // Save adds the posted version to the template, and returns its number. It does not use SourceVersion, with which a
 // request cannot remove a setting.
 func (e *Editor) Save() (string, error) {
-	params, err := e.request("LaunchTemplateId", *e.source.LaunchTemplateId)
-	if err != nil {
+	if err := e.apply(); err != nil {
 		return "", err
 	}
-	out, err := page.Call[wire.CreateLaunchTemplateVersionOutput](e.r, "ec2:CreateLaunchTemplateVersion", params)
+	out, err := e.r.Call[wire.CreateLaunchTemplateVersionOutput](&wire.CreateLaunchTemplateVersionInput{
+		LaunchTemplateId: e.source.LaunchTemplateId, LaunchTemplateData: &e.data,
+		VersionDescription: e.r.Optional("VersionDescription"), ClientToken: service.Optional(e.r.ClientToken())})
 	if err != nil {
 		return "", err
 	}

@@ -7,7 +7,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
-	"eucad/api/query"
+	"eucad/api/service"
 )
 
 func createForm(r *page.Request) (*ui.Page, error) {
@@ -25,11 +25,13 @@ func createForm(r *page.Request) (*ui.Page, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	params, err := (&Editor{r: r}).request("LaunchTemplateName", r.Value("LaunchTemplateName"))
-	if err != nil {
+	e := &Editor{r: r}
+	if err := e.apply(); err != nil {
 		return page.Outcome{}, err
 	}
-	out, err := page.Call[wire.CreateLaunchTemplateOutput](r, "ec2:CreateLaunchTemplate", params)
+	out, err := r.Call[wire.CreateLaunchTemplateOutput](r.Bind(
+		&wire.CreateLaunchTemplateInput{LaunchTemplateData: &e.data,
+			ClientToken: service.Optional(r.ClientToken())}, "LaunchTemplateName", "VersionDescription"))
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -62,7 +64,8 @@ func editForm(r *page.Request) (*ui.Page, error) {
 	p := &ui.Page{Title: "Edit " + *t.LaunchTemplateName, Parent: linkTo(t),
 		Intro: "This saves a new version, which starts as a copy of version " + number(e.source.VersionNumber) +
 			". Settings that the form does not show are kept. Running instances do not change.",
-		Form: &ui.Form{Submit: "Save version", Permission: "ec2:CreateLaunchTemplateVersion", Dynamic: true, Fields: fields}}
+		Form: &ui.Form{Submit: "Save version", Permission: "ec2:CreateLaunchTemplateVersion", Dynamic: true,
+			Fields: fields}}
 	lookup.MarkOwner(p, t.Tags)
 	return p, err
 }
@@ -103,19 +106,23 @@ func launch(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	params := page.Params("LaunchTemplate.LaunchTemplateId", *t.LaunchTemplateId, "ClientToken", r.ClientToken(),
-		"LaunchTemplate.Version", number(e.source.VersionNumber), "MinCount", r.Value("Count"), "MaxCount", r.Value("Count"))
+	in := &wire.RunInstancesInput{MinCount: r.Int("Count"), MaxCount: r.Int("Count"),
+		ClientToken: service.Optional(r.ClientToken()), LaunchTemplate: &wire.LaunchTemplateSpecification{
+			LaunchTemplateId: t.LaunchTemplateId, Version: new(number(e.source.VersionNumber))}}
 	switch subnet, primary := r.Value("SubnetId"), e.primary(); {
 	case subnet == "":
 	case primary == nil:
-		params.Set("SubnetId", subnet)
+		in.SubnetId = &subnet
 	default: // the request's interfaces replace all of the template's
 		primary.SubnetId = &subnet
-		lookup.Encode(params, "NetworkInterface", ".", e.data.NetworkInterfaces)
+		in.NetworkInterfaces, err = lookup.Recast[[]wire.InstanceNetworkInterfaceSpecification](e.data.NetworkInterfaces)
+		if err != nil {
+			return page.Outcome{}, err
+		}
 	}
-	out, err := page.Call[wire.RunInstancesOutput](r, "ec2:RunInstances", params)
-	if launched := query.Val(out).Instances; len(launched) == 1 {
+	out, err := r.Call[wire.RunInstancesOutput](in)
+	if launched := out.Instances; len(launched) == 1 {
 		return page.Done(ui.Resource(*launched[0].InstanceId).URL, "Launched %s.", *launched[0].InstanceId), nil
 	}
-	return page.Done("/instances", "Launched %d instances.", len(query.Val(out).Instances)), err
+	return page.Done("/instances", "Launched %d instances.", len(out.Instances)), err
 }

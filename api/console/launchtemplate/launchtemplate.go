@@ -42,7 +42,7 @@ func fromURL(r *page.Request) (*wire.LaunchTemplate, *wire.LaunchTemplateVersion
 	if cloud.CheckID("lt", id) != nil {
 		return nil, nil, page.ErrNotFound
 	}
-	found, err := lookup.TemplatesP(r, page.Params("LaunchTemplateId.1", id))
+	found, err := lookup.Templates(r, wire.DescribeLaunchTemplatesInput{LaunchTemplateIds: []string{id}})
 	if len(found) == 0 {
 		return nil, nil, cmp.Or(err, page.ErrNotFound)
 	}

@@ -50,11 +50,11 @@ func create(r *page.Request) (page.Outcome, error) {
 		PolicyDetails: &wire.PolicyDetails{ResourceTypes: []string{r.Value("ResourceTypes")},
 			TargetTags: []wire.Tag{{Key: new(r.Value("Key")), Value: new(r.Value("Value"))}},
 			Schedules:  []wire.Schedule{schedule}}}
-	var out wire.CreateLifecyclePolicyOutput
-	if err := forSnapshots.with(r, func() error { return r.RESTJSON(wire.Model, in, &out) }); err != nil {
+	if err := forSnapshots.prepare(r); err != nil {
 		return page.Outcome{}, err
 	}
-	return page.Done(link(*out.PolicyId).URL, "Created the policy."), nil
+	out, err := r.Call[wire.CreateLifecyclePolicyOutput](in)
+	return page.Done(link(query.Val(out.PolicyId)).URL, "Created the policy."), err
 }
 
 func editForm(r *page.Request) (*ui.Page, error) {
@@ -82,9 +82,10 @@ func edit(r *page.Request) (page.Outcome, error) {
 	if err := protocol.DecodeJSON([]byte(r.Text("PolicyDetails")), in.PolicyDetails); err != nil {
 		return page.Outcome{}, page.Invalid("PolicyDetails", "This is not valid JSON for a policy: %v", err)
 	}
-	role := defaultRoleFor(query.Val(in.PolicyDetails.PolicyType))
-	return page.Done(link(*in.PolicyId).URL, "Saved the policy."),
-		role.with(r, func() error { return r.RESTJSON(wire.Model, in, nil) })
+	if err := defaultRoleFor(query.Val(in.PolicyDetails.PolicyType)).prepare(r); err != nil {
+		return page.Outcome{}, err
+	}
+	return page.Done(link(*in.PolicyId).URL, "Saved the policy."), r.Exec(in)
 }
 
 func deleteForm(r *page.Request) (*ui.Page, error) {
@@ -92,13 +93,12 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &ui.Page{Title: "Delete the policy " + *p.Description + "?", Parent: link(*p.PolicyId),
-		Intro: "Its snapshots and images stay until you delete them.",
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "dlm:DeleteLifecyclePolicy"}}, nil
+	return ui.Confirmation{Verb: "Delete", What: "the policy " + *p.Description, Parent: link(*p.PolicyId),
+		Permission: "dlm:DeleteLifecyclePolicy", Effect: "Its snapshots and images stay until you delete them."}.Page(), nil
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
 	return r.Each(root, "Deleted", func(id string) error {
-		return r.RESTJSON(wire.Model, &wire.DeleteLifecyclePolicyInput{PolicyId: &id}, nil)
+		return r.Exec(&wire.DeleteLifecyclePolicyInput{PolicyId: &id})
 	})
 }

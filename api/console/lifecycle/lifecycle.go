@@ -13,6 +13,7 @@ import (
 	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
 	"eucad/api/dlm/wire"
+	ec2 "eucad/api/ec2/wire"
 	"eucad/api/query"
 	"eucad/api/service/tags"
 )
@@ -37,7 +38,7 @@ var tagEditor = tagform.Editor{Path: root, Link: link, AddAction: "dlm:TagResour
 		return &wire.TagResourceInput{ResourceArn: &arn, Tags: map[string]string{t.Key: t.Value}}
 	},
 	RemoveInput: func(arn, key string) any { return &wire.UntagResourceInput{ResourceArn: &arn, TagKeys: []string{key}} },
-	Call:        func(r *page.Request, _ string, in any) error { return r.RESTJSON(wire.Model, in, nil) },
+	Call:        func(r *page.Request, _ string, in any) error { return r.Exec(in) },
 }
 
 // link takes a policy's ID or ARN.
@@ -63,8 +64,7 @@ func list(r *page.Request) (*ui.Page, error) {
 			Name: "lifecycle policies", Table: "dlm_policy",
 			Key: func(x *wire.LifecyclePolicySummary) (id, order string) { return *x.PolicyId, "" },
 			List: func(ids []string) ([]wire.LifecyclePolicySummary, error) {
-				var out wire.GetLifecyclePoliciesOutput
-				err := r.RESTJSON(wire.Model, &wire.GetLifecyclePoliciesInput{PolicyIds: ids}, &out)
+				out, err := r.Call[wire.GetLifecyclePoliciesOutput](&wire.GetLifecyclePoliciesInput{PolicyIds: ids})
 				return out.Policies, err
 			}})
 		for _, p := range policies {
@@ -79,8 +79,7 @@ func list(r *page.Request) (*ui.Page, error) {
 }
 
 func describe(r *page.Request) (*wire.LifecyclePolicy, error) {
-	var out wire.GetLifecyclePolicyOutput
-	err := r.RESTJSON(wire.Model, &wire.GetLifecyclePolicyInput{PolicyId: new(r.Value("id"))}, &out)
+	out, err := r.Call[wire.GetLifecyclePolicyOutput](&wire.GetLifecyclePolicyInput{PolicyId: new(r.Value("id"))})
 	return out.Policy, err
 }
 
@@ -130,8 +129,8 @@ func snapshots(r *page.Request, policy string) ui.Component {
 	t := ui.Table{Label: "Snapshots", Columns: []string{"ID", "Volume", "State", "Started", "Frozen"},
 		Empty: ui.Empty{Text: "No snapshots yet."}}
 	read := func(rows *page.Rows) error {
-		snapshots, err := lookup.SnapshotsP(r,
-			lookup.OnlyP("snapshot-id", rows.IDs, "tag:aws:dlm:lifecycle-policy-id", policy))
+		snapshots, err := lookup.Snapshots(r, ec2.DescribeSnapshotsInput{Filters: lookup.Only("snapshot-id", rows.IDs,
+			"tag:aws:dlm:lifecycle-policy-id", policy)})
 		for _, s := range snapshots {
 			var frozen string
 			for _, tag := range s.Tags {

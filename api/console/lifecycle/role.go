@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"errors"
 	"strings"
 
 	"eucad/api/console/iam/entity"
@@ -65,49 +64,49 @@ func (d defaultRole) field(r *page.Request, current string) ui.Field {
 	return f
 }
 
-// missing returns the steps that make the default role usable. An earlier attempt may have left it without a policy.
-func (d defaultRole) missing(r *page.Request) []entity.Step {
+// prepare makes the default role usable, if the form has chosen it. An earlier attempt may have left it without a
+// policy.
+func (d defaultRole) prepare(r *page.Request) error {
 	role := d.entity(r)
-	attach := role.Step("", "iam:AttachRolePolicy",
-		"PolicyArn", "arn:aws:iam::aws:policy/service-role/AWSDataLifecycleManagerServiceRole"+string(d))
-	attached, err := page.Call[iam.ListAttachedRolePoliciesOutput](r, "iam:ListAttachedRolePolicies", role.Params())
+	if r.Value(roleName) != role.ARN {
+		return nil
+	}
+	name := &role.Name
+	attached, err := r.Call[iam.ListAttachedRolePoliciesOutput](&iam.ListAttachedRolePoliciesInput{RoleName: name})
 	if cloud.FaultCode(err) == cloud.NoSuchEntity {
-		return []entity.Step{role.Step("", "iam:CreateRole", "AssumeRolePolicyDocument", `{"Version": "2012-10-17", `+
-			`"Statement": [{"Effect": "Allow", "Principal": {"Service": "`+principal+`"}, "Action": "sts:AssumeRole"}]}`),
-			attach}
+		return d.create(r, role)
 	}
 	if err != nil || len(attached.AttachedPolicies) > 0 { // using a role needs no permission to read it
 		return nil
 	}
-	inline, err := page.Call[iam.ListRolePoliciesOutput](r, "iam:ListRolePolicies", role.Params())
+	inline, err := r.Call[iam.ListRolePoliciesOutput](&iam.ListRolePoliciesInput{RoleName: name})
 	if err != nil || len(inline.PolicyNames) > 0 {
 		return nil
 	}
-	return []entity.Step{attach}
+	return r.Exec(&iam.AttachRolePolicyInput{RoleName: name, PolicyArn: d.policy()})
 }
 
-// with calls save, after it has created the default role if the form has chosen that.
-func (d defaultRole) with(r *page.Request, save func() error) error {
-	role := d.entity(r)
-	if r.Value(roleName) != role.ARN {
-		return save()
+func (d defaultRole) policy() *string {
+	return new("arn:aws:iam::aws:policy/service-role/AWSDataLifecycleManagerServiceRole" + string(d))
+}
+
+func (d defaultRole) create(r *page.Request, role *entity.Entity) error {
+	name := &role.Name
+	if !r.May("iam:AttachRolePolicy") { // such a user may not be able to delete the role either
+		return cloud.Faultf(cloud.Unauthorized,
+			"To create the default role, you need iam:CreateRole and iam:AttachRolePolicy.")
 	}
-	steps := d.missing(r)
-	if err := entity.Check(r, steps); err != nil {
+	err := r.Exec(&iam.CreateRoleInput{RoleName: name, AssumeRolePolicyDocument: new(`{"Version": "2012-10-17", ` +
+		`"Statement": [{"Effect": "Allow", "Principal": {"Service": "` + principal + `"}, "Action": "sts:AssumeRole"}]}`)})
+	if err != nil {
 		return err
 	}
-	var err error
-	done := 0
-	for ; done < len(steps); done++ {
-		if _, err = r.Query(steps[done].Action, steps[done].Params); err != nil {
-			break
-		}
+	r.OnFailure(role.Link(), func() error { return r.Exec(&iam.DeleteRoleInput{RoleName: name}) })
+	if err := r.Exec(&iam.AttachRolePolicyInput{RoleName: name, PolicyArn: d.policy()}); err != nil {
+		return err
 	}
-	if err == nil {
-		err = save()
-	}
-	if f, ok := errors.AsType[*cloud.Fault](err); ok && done > 0 {
-		return cloud.Faultf(f.Code, "%s (The role %s was created, and stays for the next attempt.)", f.Msg, role.Name)
-	}
-	return err
+	r.OnFailure(ui.Text("The role's policy"), func() error {
+		return r.Exec(&iam.DetachRolePolicyInput{RoleName: name, PolicyArn: d.policy()})
+	})
+	return nil
 }

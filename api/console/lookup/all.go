@@ -16,8 +16,8 @@ func AllVpcs(r *page.Request) ([]wire.Vpc, error) {
 	return page.Items(r, page.Collection[wire.Vpc]{Name: "VPCs", Table: "vpc",
 		Key: func(v *wire.Vpc) (id, order string) { return *v.VpcId, "" },
 		List: func(ids []string) ([]wire.Vpc, error) {
-			out, err := page.Call[wire.DescribeVpcsOutput](r, "ec2:DescribeVpcs", OnlyP("vpc-id", ids))
-			return query.Val(out).Vpcs, err
+			out, err := r.Call[wire.DescribeVpcsOutput](&wire.DescribeVpcsInput{Filters: Only("vpc-id", ids)})
+			return out.Vpcs, err
 		}})
 }
 
@@ -27,8 +27,9 @@ func AllSubnets(r *page.Request, filter, value string) ([]wire.Subnet, error) {
 	return page.Items(r, page.Collection[wire.Subnet]{Name: "subnets with " + filter + " " + value, Table: "subnet",
 		Key: func(s *wire.Subnet) (id, order string) { return *s.SubnetId, "" },
 		List: func(ids []string) ([]wire.Subnet, error) {
-			out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", OnlyP("subnet-id", ids, filter, value))
-			return query.Val(out).Subnets, err
+			out, err := r.Call[wire.DescribeSubnetsOutput](
+				&wire.DescribeSubnetsInput{Filters: Only("subnet-id", ids, filter, value)})
+			return out.Subnets, err
 		}})
 }
 
@@ -37,9 +38,9 @@ func AllGroups(r *page.Request, vpc string) ([]wire.SecurityGroup, error) {
 	return page.Items(r, page.Collection[wire.SecurityGroup]{Name: "groups of " + vpc, Table: "security_group",
 		Key: func(g *wire.SecurityGroup) (id, order string) { return *g.GroupId, "" },
 		List: func(ids []string) ([]wire.SecurityGroup, error) {
-			out, err := page.Call[wire.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups",
-				OnlyP("group-id", ids, "vpc-id", vpc))
-			return query.Val(out).SecurityGroups, err
+			out, err := r.Call[wire.DescribeSecurityGroupsOutput](
+				&wire.DescribeSecurityGroupsInput{Filters: Only("group-id", ids, "vpc-id", vpc)})
+			return out.SecurityGroups, err
 		}})
 }
 
@@ -48,23 +49,25 @@ func AllKeyPairs(r *page.Request) ([]wire.KeyPairInfo, error) {
 	return page.Items(r, page.Collection[wire.KeyPairInfo]{Name: "key pairs", Table: "key_pair",
 		Key: func(k *wire.KeyPairInfo) (id, order string) { return *k.KeyPairId, "" },
 		List: func(ids []string) ([]wire.KeyPairInfo, error) {
-			out, err := page.Call[wire.DescribeKeyPairsOutput](r, "ec2:DescribeKeyPairs", OnlyP("key-pair-id", ids))
-			return query.Val(out).KeyPairs, err
+			out, err := r.Call[wire.DescribeKeyPairsOutput](&wire.DescribeKeyPairsInput{Filters: Only("key-pair-id", ids)})
+			return out.KeyPairs, err
 		}})
 }
 
 // AllTemplates returns the account's launch templates.
 func AllTemplates(r *page.Request) ([]wire.LaunchTemplate, error) {
 	return page.Items(r, page.Collection[wire.LaunchTemplate]{Name: "launch templates", Table: "launch_template",
-		Key:  func(t *wire.LaunchTemplate) (id, order string) { return *t.LaunchTemplateId, "" },
-		List: func([]string) ([]wire.LaunchTemplate, error) { return TemplatesP(r, nil) }})
+		Key: func(t *wire.LaunchTemplate) (id, order string) { return *t.LaunchTemplateId, "" },
+		List: func([]string) ([]wire.LaunchTemplate, error) {
+			return Templates(r, wire.DescribeLaunchTemplatesInput{})
+		}})
 }
 
 func allMachineImages(r *page.Request) ([]wire.Image, error) {
 	return page.Items(r, page.Collection[wire.Image]{Name: "machine images", Table: "image", Shared: true,
 		Key: func(m *wire.Image) (id, order string) { return *m.ImageId, "" },
 		List: func(ids []string) ([]wire.Image, error) {
-			images, err := ImagesP(r, OnlyP("image-id", ids, "image-type", "machine"))
+			images, err := Images(r, wire.DescribeImagesInput{Filters: Only("image-id", ids, "image-type", "machine")})
 			for _, m := range images {
 				deprecated, _ := time.Parse(time.RFC3339, query.Val(m.DeprecationTime)) // most have none
 				r.ValidUntil(deprecated)

@@ -13,6 +13,9 @@ import (
 // MaxChoices is the most resources that a field lists. The user can type any other.
 const MaxChoices = 200
 
+// ChoicesPage returns the MaxResults with which an EC2 call returns as many resources as Limit needs.
+func ChoicesPage() *int64 { return new(int64(MaxChoices + 1)) }
+
 // FirstChoices makes an EC2 call return as many resources as Limit needs, and returns params.
 func FirstChoices(params url.Values) url.Values {
 	params.Set("MaxResults", strconv.Itoa(MaxChoices+1))

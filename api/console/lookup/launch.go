@@ -3,7 +3,6 @@ package lookup
 import (
 	"cmp"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -29,7 +28,7 @@ func ImageField(r *page.Request, asked string) (ui.Field, []wire.Image, error) {
 	images := slices.Clone(all)
 	f.More = len(all) > MaxChoices
 	if asked != "" && FindImage(images, asked) == nil { // lists leave out deprecated images
-		more, _ := ImagesP(r, page.Params("ImageId.1", asked)) // a failure is reported below
+		more, _ := Images(r, wire.DescribeImagesInput{ImageIds: []string{asked}}) // a failure is reported below
 		images = append(images, slices.DeleteFunc(more, cannotLaunch)...)
 	}
 	if len(images) == 0 {
@@ -102,16 +101,10 @@ const defaultMemoryMiB = 1024
 func TypeField(r *page.Request, architecture, virtualization string) (ui.Field, error) {
 	f := ui.Field{Name: "InstanceType", Label: "Type", Type: ui.Select, Required: true, Value: "t2.micro",
 		Causes: []string{"InsufficientInstanceCapacity", "VcpuLimitExceeded"}}
-	var types []wire.InstanceTypeInfo
-	for params := (url.Values{}); ; {
-		out, err := page.Call[wire.DescribeInstanceTypesOutput](r, "ec2:DescribeInstanceTypes", params)
-		if err != nil {
-			return unlisted(f, err, "a type's name")
-		}
-		if types = append(types, out.InstanceTypes...); out.NextToken == nil {
-			break
-		}
-		params.Set("NextToken", *out.NextToken)
+	types, err := r.All(&wire.DescribeInstanceTypesInput{},
+		func(out *wire.DescribeInstanceTypesOutput) []wire.InstanceTypeInfo { return out.InstanceTypes })
+	if err != nil {
+		return unlisted(f, err, "a type's name")
 	}
 	ui.SortFunc(types, func(a, b wire.InstanceTypeInfo) int {
 		return cmp.Or(cmp.Compare(*a.VCpuInfo.DefaultVCpus, *b.VCpuInfo.DefaultVCpus),
@@ -143,7 +136,7 @@ func TypeField(r *page.Request, architecture, virtualization string) (ui.Field, 
 
 // offeredTypes returns the types that a node can run, or none if the caller cannot list them.
 func offeredTypes(r *page.Request) map[string]bool {
-	out, err := page.Call[wire.DescribeInstanceTypeOfferingsOutput](r, "ec2:DescribeInstanceTypeOfferings", nil)
+	out, err := r.Call[wire.DescribeInstanceTypeOfferingsOutput](&wire.DescribeInstanceTypeOfferingsInput{})
 	if err != nil || out.NextToken != nil {
 		return nil
 	}
@@ -234,9 +227,9 @@ func groupsField(r *page.Request, vpc string) (ui.Field, error) {
 // SetGroups chooses groups in a field of GroupsField.
 func SetGroups(f *ui.Field, ids []string) { f.Value, f.Values = strings.Join(ids, " "), ids }
 
-// PostedGroups returns what is chosen in a field of GroupsField.
+// PostedGroups returns what is chosen in a field of GroupsField, or nil.
 func PostedGroups(r *page.Request) []string {
-	return strings.Fields(strings.Join(r.PostForm[GroupsName], " "))
+	return slices.Collect(strings.FieldsSeq(strings.Join(r.PostForm[GroupsName], " ")))
 }
 
 // ProfileField offers the instance profiles that have a role.
@@ -264,15 +257,7 @@ func profileField(r *page.Request) (ui.Field, error) {
 	return f, nil
 }
 
-func readProfiles(r *page.Request) (all []iam.InstanceProfile, _ error) {
-	for params := page.Params("MaxItems", "1000"); ; {
-		out, err := page.Call[iam.ListInstanceProfilesOutput](r, "iam:ListInstanceProfiles", params)
-		if err != nil {
-			return nil, err
-		}
-		if all = append(all, out.InstanceProfiles...); !query.Val(out.IsTruncated) {
-			return all, nil
-		}
-		params.Set("Marker", query.Val(out.Marker))
-	}
+func readProfiles(r *page.Request) ([]iam.InstanceProfile, error) {
+	return r.All(&iam.ListInstanceProfilesInput{MaxItems: new(int64(1000))},
+		func(out *iam.ListInstanceProfilesOutput) []iam.InstanceProfile { return out.InstanceProfiles })
 }

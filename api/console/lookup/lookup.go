@@ -3,7 +3,6 @@ package lookup
 
 import (
 	"cmp"
-	"net/url"
 	"reflect"
 	"slices"
 	"strings"
@@ -80,7 +79,7 @@ func Instances(r *page.Request, in wire.DescribeInstancesInput) (instances []wir
 
 // Instance returns one instance.
 func Instance(r *page.Request, id string) (*wire.Instance, error) {
-	instances, err := InstancesP(r, url.Values{"InstanceId.1": {id}})
+	instances, err := Instances(r, wire.DescribeInstancesInput{InstanceIds: []string{id}})
 	if err != nil || len(instances) == 0 {
 		return nil, cmp.Or(err, page.ErrNotFound)
 	}
@@ -93,12 +92,12 @@ func Link(r *page.Request, id string) ui.Value {
 	var err error
 	switch prefix, _, _ := strings.Cut(id, "-"); prefix {
 	case "vol":
-		err = r.Do("ec2:DescribeVolumes", "VolumeId.1", id)
+		err = r.Exec(&wire.DescribeVolumesInput{VolumeIds: []string{id}})
 	case "snap":
-		err = r.Do("ec2:DescribeSnapshots", "SnapshotId.1", id)
+		err = r.Exec(&wire.DescribeSnapshotsInput{SnapshotIds: []string{id}})
 	case "ami":
 		var images []wire.Image // a deregistered image can be missing without an error
-		if images, err = ImagesP(r, page.Params("ImageId.1", id)); len(images) == 0 {
+		if images, err = Images(r, wire.DescribeImagesInput{ImageIds: []string{id}}); len(images) == 0 {
 			return ui.Mono(id)
 		}
 	case "i":
@@ -112,7 +111,7 @@ func Link(r *page.Request, id string) ui.Value {
 
 // Zones returns the names of the availability zones.
 func Zones(r *page.Request) ([]ui.Option, error) {
-	out, err := page.Call[wire.DescribeAvailabilityZonesOutput](r, "ec2:DescribeAvailabilityZones", nil)
+	out, err := r.Call[wire.DescribeAvailabilityZonesOutput](&wire.DescribeAvailabilityZonesInput{})
 	if err != nil {
 		return nil, err
 	}

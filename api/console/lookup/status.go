@@ -1,8 +1,6 @@
 package lookup
 
 import (
-	"net/url"
-
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
@@ -25,10 +23,9 @@ func InstanceChecks(r *page.Request, ids ...string) Checks {
 	if len(ids) == 0 {
 		return Checks{}
 	}
-	out, err := page.Call[wire.DescribeInstanceStatusOutput](r, "ec2:DescribeInstanceStatus",
-		page.Members(url.Values{}, "InstanceId", ids))
+	out, err := r.Call[wire.DescribeInstanceStatusOutput](&wire.DescribeInstanceStatusInput{InstanceIds: ids})
 	all := Checks{map[string]check{}, err}
-	for _, s := range query.Val(out).InstanceStatuses {
+	for _, s := range out.InstanceStatuses {
 		c := check{status: *s.SystemStatus.Status}
 		if c.status == "impaired" {
 			c.reasons = append(c.reasons, reason("The instance's host is unreachable.",
@@ -51,10 +48,9 @@ func VolumeChecks(r *page.Request, ids ...string) Checks {
 	if len(ids) == 0 {
 		return Checks{}
 	}
-	out, err := page.Call[wire.DescribeVolumeStatusOutput](r, "ec2:DescribeVolumeStatus",
-		page.Members(url.Values{}, "VolumeId", ids))
+	out, err := r.Call[wire.DescribeVolumeStatusOutput](&wire.DescribeVolumeStatusInput{VolumeIds: ids})
 	all := Checks{map[string]check{}, err}
-	for _, s := range query.Val(out).VolumeStatuses {
+	for _, s := range out.VolumeStatuses {
 		c := check{status: *s.VolumeStatus.Status}
 		for _, e := range s.Events {
 			c.reasons = append(c.reasons, reason(query.Val(e.Description), ui.Time(query.Val(e.NotBefore))))

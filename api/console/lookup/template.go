@@ -7,7 +7,6 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
-	"eucad/api/query"
 )
 
 // Templates calls DescribeLaunchTemplates.
@@ -17,8 +16,8 @@ func Templates(r *page.Request, in wire.DescribeLaunchTemplatesInput) ([]wire.La
 
 // TemplateVersion returns a version of a launch template: a number, $Latest or $Default.
 func TemplateVersion(r *page.Request, id, version string) (*wire.LaunchTemplateVersion, error) {
-	out, err := page.Call[wire.DescribeLaunchTemplateVersionsOutput](r, "ec2:DescribeLaunchTemplateVersions",
-		page.Params("LaunchTemplateId", id, "LaunchTemplateVersion.1", version))
+	out, err := r.Call[wire.DescribeLaunchTemplateVersionsOutput](
+		&wire.DescribeLaunchTemplateVersionsInput{LaunchTemplateId: &id, Versions: []string{version}})
 	if err != nil || len(out.LaunchTemplateVersions) == 0 {
 		return nil, cmp.Or(err, page.ErrNotFound)
 	}
@@ -27,9 +26,9 @@ func TemplateVersion(r *page.Request, id, version string) (*wire.LaunchTemplateV
 
 // VersionOptions offers the newest versions of a launch template, the latest first.
 func VersionOptions(r *page.Request, id string) (options []ui.Option, _ error) {
-	out, err := page.Call[wire.DescribeLaunchTemplateVersionsOutput](r, "ec2:DescribeLaunchTemplateVersions",
-		page.Params("LaunchTemplateId", id, "MaxResults", "200"))
-	for _, v := range query.Val(out).LaunchTemplateVersions {
+	out, err := r.Call[wire.DescribeLaunchTemplateVersionsOutput](
+		&wire.DescribeLaunchTemplateVersionsInput{LaunchTemplateId: &id, MaxResults: new(int64(200))})
+	for _, v := range out.LaunchTemplateVersions {
 		number := strconv.FormatInt(*v.VersionNumber, 10)
 		o := ui.Option{Value: number, Label: number}
 		if *v.DefaultVersion {

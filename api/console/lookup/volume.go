@@ -1,8 +1,6 @@
 package lookup
 
 import (
-	"net/url"
-
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
@@ -25,7 +23,7 @@ func RootVolume(i *wire.Instance) string {
 
 // SourceVolume returns the volume of a snapshot, or nil if it is gone or the user may not see it.
 func SourceVolume(r *page.Request, s *wire.Snapshot) *wire.Volume {
-	volumes, err := VolumesP(r, url.Values{"VolumeId.1": {*s.VolumeId}})
+	volumes, err := Volumes(r, wire.DescribeVolumesInput{VolumeIds: []string{*s.VolumeId}})
 	if err != nil || len(volumes) == 0 {
 		return nil
 	}
@@ -42,9 +40,9 @@ func InstanceNames(r *page.Request, ids ...string) Names {
 		return names
 	}
 	tags, _ := Among(ids, func(ids []string) ([]wire.TagDescription, error) { // IDs are enough to work with
-		out, err := page.Call[wire.DescribeTagsOutput](r, "ec2:DescribeTags",
-			OnlyP("resource-id", ids, "resource-type", "instance", "key", "Name"))
-		return query.Val(out).Tags, err
+		out, err := r.Call[wire.DescribeTagsOutput](
+			&wire.DescribeTagsInput{Filters: Only("resource-id", ids, "resource-type", "instance", "key", "Name")})
+		return out.Tags, err
 	})
 	for _, t := range tags {
 		names[*t.ResourceId] = query.Val(t.Value)

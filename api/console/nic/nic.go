@@ -3,8 +3,6 @@ package nic
 
 import (
 	"cmp"
-	"net/url"
-	"strconv"
 
 	"eucad/api/console/cache"
 	"eucad/api/console/lookup"
@@ -15,9 +13,9 @@ import (
 )
 
 // Describe calls DescribeNetworkInterfaces.
-func Describe(r *page.Request, params url.Values) ([]wire.NetworkInterface, error) {
-	out, err := page.Call[wire.DescribeNetworkInterfacesOutput](r, "ec2:DescribeNetworkInterfaces", params)
-	return query.Val(out).NetworkInterfaces, err
+func Describe(r *page.Request, in wire.DescribeNetworkInterfacesInput) ([]wire.NetworkInterface, error) {
+	out, err := r.Call[wire.DescribeNetworkInterfacesOutput](&in)
+	return out.NetworkInterfaces, err
 }
 
 const idFilter = "network-interface-id"
@@ -50,7 +48,8 @@ func (names Names) Owner(n *wire.NetworkInterface) ui.Value {
 func Section(r *page.Request, filter, value string, empty ui.Empty) ui.Section {
 	const title = "Used by"
 	read := func(rows *page.Rows) error {
-		interfaces, err := Describe(r, lookup.OnlyP(idFilter, rows.IDs, filter, value))
+		interfaces, err := Describe(r, wire.DescribeNetworkInterfacesInput{Filters: lookup.Only(idFilter, rows.IDs, filter,
+			value)})
 		names := InstanceNames(r, interfaces)
 		for i := range interfaces {
 			n := &interfaces[i]
@@ -74,9 +73,8 @@ const maxOwners = 10
 
 // Owners returns what the first few interfaces of a Section belong to, and how many more there are.
 func Owners(r *page.Request, filter, value string) (owners []ui.Value, _ error) {
-	params := lookup.FiltersP(filter, value)
-	params.Set("MaxResults", strconv.Itoa(maxOwners+1))
-	interfaces, err := Describe(r, params)
+	interfaces, err := Describe(r, wire.DescribeNetworkInterfacesInput{Filters: lookup.Filters(filter, value),
+		MaxResults: new(int64(maxOwners + 1))})
 	names := InstanceNames(r, interfaces)
 	for i := range min(len(interfaces), maxOwners) {
 		owners = append(owners, names.Owner(&interfaces[i]))
@@ -86,7 +84,8 @@ func Owners(r *page.Request, filter, value string) (owners []ui.Value, _ error) 
 	}
 	all, err := page.Indexed(r, "interfaces with "+filter+" "+value, cache.Watch{Rows: "interface"},
 		func(ids []string) (entries []cache.Entry[struct{}], _ error) {
-			interfaces, err := Describe(r, lookup.OnlyP(idFilter, ids, filter, value))
+			interfaces, err := Describe(r,
+				wire.DescribeNetworkInterfacesInput{Filters: lookup.Only(idFilter, ids, filter, value)})
 			for _, n := range interfaces {
 				entries = append(entries, cache.Entry[struct{}]{ID: *n.NetworkInterfaceId})
 			}

@@ -3,11 +3,11 @@ package recyclebin
 
 import (
 	"cmp"
-	"net/url"
 	"slices"
 	"time"
 
 	"eucad/api/console/cache"
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
@@ -31,12 +31,17 @@ func Register(o page.Router) {
 	registerRules(o)
 }
 
-// typeNames spell the resource types as their actions do.
 var typeNames = map[string]string{"volume": "Volume", "snapshot": "Snapshot", "image": "Image"}
 
-func restoreAction(id string) (action, parameter string) {
-	name := cmp.Or(typeNames[cloud.ResourceType(id)], "Volume")
-	return "ec2:Restore" + name + "FromRecycleBin", name + "Id"
+// restoreCall returns the action that restores a resource, and its input.
+func restoreCall(id string) (action string, in any) {
+	switch cloud.ResourceType(id) {
+	case "snapshot":
+		return "ec2:RestoreSnapshotFromRecycleBin", &wire.RestoreSnapshotFromRecycleBinInput{SnapshotId: &id}
+	case "image":
+		return "ec2:RestoreImageFromRecycleBin", &wire.RestoreImageFromRecycleBinInput{ImageId: &id}
+	}
+	return "ec2:RestoreVolumeFromRecycleBin", &wire.RestoreVolumeFromRecycleBinInput{VolumeId: &id}
 }
 
 type entry struct {
@@ -47,21 +52,21 @@ type entry struct {
 
 // entries returns what the user may list, newest first, and why anything is left out.
 func entries(r *page.Request) (all []entry, err error) {
-	volumes, err1 := page.Call[wire.ListVolumesInRecycleBinOutput](r, "ec2:ListVolumesInRecycleBin", url.Values{})
-	for _, v := range query.Val(volumes).Volumes {
+	volumes, err1 := r.Call[wire.ListVolumesInRecycleBinOutput](&wire.ListVolumesInRecycleBinInput{})
+	for _, v := range volumes.Volumes {
 		details := ui.Textf("%d GiB in %s", *v.Size, *v.AvailabilityZone)
 		if *v.State == "error" {
 			details = ui.Badge("Its data is missing", ui.Bad)
 		}
 		all = append(all, entry{*v.VolumeId, "", details, *v.RecycleBinEnterTime, *v.RecycleBinExitTime})
 	}
-	snapshots, err2 := page.Call[wire.ListSnapshotsInRecycleBinOutput](r, "ec2:ListSnapshotsInRecycleBin", url.Values{})
-	for _, s := range query.Val(snapshots).Snapshots {
+	snapshots, err2 := r.Call[wire.ListSnapshotsInRecycleBinOutput](&wire.ListSnapshotsInRecycleBinInput{})
+	for _, s := range snapshots.Snapshots {
 		details := ui.Value{Text: query.Val(s.Description), Note: *s.VolumeId}
 		all = append(all, entry{*s.SnapshotId, "", details, *s.RecycleBinEnterTime, *s.RecycleBinExitTime})
 	}
-	images, err3 := page.Call[wire.ListImagesInRecycleBinOutput](r, "ec2:ListImagesInRecycleBin", url.Values{})
-	for _, m := range query.Val(images).Images {
+	images, err3 := r.Call[wire.ListImagesInRecycleBinOutput](&wire.ListImagesInRecycleBinInput{})
+	for _, m := range images.Images {
 		details := ui.Text(query.Val(m.Description))
 		all = append(all, entry{*m.ImageId, *m.Name, details, *m.RecycleBinEnterTime, *m.RecycleBinExitTime})
 	}
@@ -77,8 +82,7 @@ func tagsOf(r *page.Request, all []entry) map[[2]string]string {
 		for _, e := range some {
 			ids = append(ids, e.id)
 		}
-		out, err := page.Call[wire.DescribeTagsOutput](r, "ec2:DescribeTags",
-			page.Members(page.Params("Filter.1.Name", "resource-id"), "Filter.1.Value", ids))
+		out, err := r.Call[wire.DescribeTagsOutput](&wire.DescribeTagsInput{Filters: lookup.Only("resource-id", ids)})
 		if err != nil {
 			break
 		}
@@ -103,7 +107,7 @@ func list(r *page.Request) (*ui.Page, error) {
 			resource.URL = "" // it has no page
 			parent := cmp.Or(tag("aws:cloudformation:stack-name"), tag("aws:recycle-bin:instance-id"),
 				tag("aws:dlm:lifecycle-policy-id"))
-			action, _ := restoreAction(e.id)
+			action, _ := restoreCall(e.id)
 			rows.Add("", resource, ui.Text(typeNames[cloud.ResourceType(e.id)]), e.details, ui.Text(parent),
 				ui.Time(e.entered), ui.Time(e.exit),
 				ui.Buttons(r.Action("Restore", page.URL(root+"/restore", "id", e.id), action).Immediate()))
@@ -126,6 +130,6 @@ func list(r *page.Request) (*ui.Page, error) {
 
 func restore(r *page.Request) (page.Outcome, error) {
 	id := r.Value("id")
-	action, parameter := restoreAction(id)
-	return page.Done(ui.Resource(id).URL, "Restored %s.", id), r.Do(action, parameter, id)
+	_, in := restoreCall(id)
+	return page.Done(ui.Resource(id).URL, "Restored %s.", id), r.Exec(in)
 }

@@ -42,7 +42,7 @@ var tagEditor = tagform.Editor{Path: rulesPath, Link: RuleLink, AddAction: "rbin
 		return &wire.TagResourceInput{ResourceArn: &arn, Tags: []wire.Tag{{Key: &t.Key, Value: &t.Value}}}
 	},
 	RemoveInput: func(arn, key string) any { return &wire.UntagResourceInput{ResourceArn: &arn, TagKeys: []string{key}} },
-	Call:        func(r *page.Request, _ string, in any) error { return r.RESTJSON(wire.Model, in, nil) },
+	Call:        func(r *page.Request, _ string, in any) error { return r.Exec(in) },
 }
 
 // RuleLink links to a rule, by its ID or ARN.
@@ -54,15 +54,9 @@ func lockText(state *string) ui.Value {
 	return ui.Text(strings.ReplaceAll(cmp.Or(query.Val(state), "unlocked"), "_", " "))
 }
 
-func readRules(r *page.Request, kind string) (all []wire.RuleSummary, _ error) {
-	for in := (wire.ListRulesInput{ResourceType: &kind}); ; {
-		var out wire.ListRulesOutput
-		err := r.RESTJSON(wire.Model, &in, &out)
-		all, in.NextToken = append(all, out.Rules...), out.NextToken
-		if err != nil || in.NextToken == nil {
-			return all, err
-		}
-	}
+func readRules(r *page.Request, kind string) ([]wire.RuleSummary, error) {
+	return r.All(&wire.ListRulesInput{ResourceType: &kind},
+		func(out *wire.ListRulesOutput) []wire.RuleSummary { return out.Rules })
 }
 
 func listRules(r *page.Request) (*ui.Page, error) {
@@ -90,9 +84,8 @@ func listRules(r *page.Request) (*ui.Page, error) {
 		Actions: []ui.Action{create.As(ui.Primary)}}, err
 }
 
-func describe(r *page.Request) (rule wire.GetRuleOutput, err error) {
-	err = r.RESTJSON(wire.Model, &wire.GetRuleInput{Identifier: new(r.Value("id"))}, &rule)
-	return rule, err
+func describe(r *page.Request) (*wire.GetRuleOutput, error) {
+	return r.Call[wire.GetRuleOutput](&wire.GetRuleInput{Identifier: new(r.Value("id"))})
 }
 
 func ruleDetail(r *page.Request) (*ui.Page, error) {
@@ -125,8 +118,7 @@ func ruleDetail(r *page.Request) (*ui.Page, error) {
 		p.Actions = []ui.Action{button("Edit", "UpdateRule"), button("Lock", "LockRule"),
 			button("Delete", "DeleteRule").As(ui.Danger)}
 	}
-	var listed wire.ListTagsForResourceOutput
-	err = r.RESTJSON(wire.Model, &wire.ListTagsForResourceInput{ResourceArn: rule.RuleArn}, &listed)
+	listed, err := r.Call[wire.ListTagsForResourceOutput](&wire.ListTagsForResourceInput{ResourceArn: rule.RuleArn})
 	var tags []tagform.Tag
 	for _, t := range listed.Tags {
 		tags = append(tags, tagform.Tag{Key: *t.Key, Value: *t.Value})

@@ -41,7 +41,7 @@ func period(r *page.Request) *wire.RetentionPeriod {
 	return &wire.RetentionPeriod{RetentionPeriodUnit: new("DAYS"), RetentionPeriodValue: days(r, "RetentionPeriod")}
 }
 
-func ruleFields(rule wire.GetRuleOutput, days int64) []ui.Field {
+func ruleFields(rule *wire.GetRuleOutput, days int64) []ui.Field {
 	return []ui.Field{
 		{Name: "Description", Label: "Description", Value: query.Val(rule.Description)},
 		{Name: "RetentionPeriod", Label: "Days to keep", Value: strconv.FormatInt(days, 10), Required: true,
@@ -56,17 +56,17 @@ func ruleFields(rule wire.GetRuleOutput, days int64) []ui.Field {
 }
 
 func createForm(*page.Request) (*ui.Page, error) {
-	kind := ui.Field{Name: "ResourceType", Label: "Keep deleted", Type: ui.Radios, Value: "EBS_VOLUME", Options: ruleTypes}
+	kind := ui.Field{Name: "ResourceType", Label: "Keep deleted", Type: ui.Radios, Value: "EBS_VOLUME",
+		Options: ruleTypes}
 	return &ui.Page{Title: "Create retention rule", Parent: rulesLink, Form: &ui.Form{Submit: "Create",
-		Permission: "rbin:CreateRule", Fields: append([]ui.Field{kind}, ruleFields(wire.GetRuleOutput{}, 7)...)}}, nil
+		Permission: "rbin:CreateRule", Fields: append([]ui.Field{kind}, ruleFields(&wire.GetRuleOutput{}, 7)...)}}, nil
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	var out wire.CreateRuleOutput
-	err := r.RESTJSON(wire.Model, &wire.CreateRuleInput{ResourceType: new(r.Value("ResourceType")),
+	out, err := r.Call[wire.CreateRuleOutput](&wire.CreateRuleInput{ResourceType: new(r.Value("ResourceType")),
 		Description: new(r.Value("Description")), RetentionPeriod: period(r),
 		ResourceTags:        readTags(r.Text("ResourceTags"), nil),
-		ExcludeResourceTags: readTags(r.Text("ExcludeResourceTags"), nil)}, &out)
+		ExcludeResourceTags: readTags(r.Text("ExcludeResourceTags"), nil)})
 	return page.Done(RuleLink(query.Val(out.Identifier)).URL, "Created the rule."), err
 }
 
@@ -82,9 +82,9 @@ func editForm(r *page.Request) (*ui.Page, error) {
 func edit(r *page.Request) (page.Outcome, error) {
 	old, err := describe(r)
 	if err == nil {
-		err = r.RESTJSON(wire.Model, &wire.UpdateRuleInput{Identifier: old.Identifier, RetentionPeriod: period(r),
+		err = r.Exec(&wire.UpdateRuleInput{Identifier: old.Identifier, RetentionPeriod: period(r),
 			Description: new(r.Value("Description")), ResourceTags: readTags(r.Text("ResourceTags"), old.ResourceTags),
-			ExcludeResourceTags: readTags(r.Text("ExcludeResourceTags"), old.ExcludeResourceTags)}, nil)
+			ExcludeResourceTags: readTags(r.Text("ExcludeResourceTags"), old.ExcludeResourceTags)})
 	}
 	return page.Done(RuleLink(r.Value("id")).URL, "Saved the rule."), err
 }
@@ -99,25 +99,24 @@ func lockForm(r *page.Request) (*ui.Page, error) {
 
 func lock(r *page.Request) (page.Outcome, error) {
 	id, delay := r.Value("id"), wire.UnlockDelay{UnlockDelayUnit: new("DAYS"), UnlockDelayValue: days(r, "UnlockDelay")}
-	return page.Done(RuleLink(id).URL, "Locked the rule."), r.RESTJSON(wire.Model,
-		&wire.LockRuleInput{Identifier: &id, LockConfiguration: &wire.LockConfiguration{UnlockDelay: &delay}}, nil)
+	return page.Done(RuleLink(id).URL, "Locked the rule."),
+		r.Exec(&wire.LockRuleInput{Identifier: &id, LockConfiguration: &wire.LockConfiguration{UnlockDelay: &delay}})
 }
 
 func unlock(r *page.Request) (page.Outcome, error) {
 	id := r.Value("id")
 	return page.Done(RuleLink(id).URL, "The unlock delay has begun."),
-		r.RESTJSON(wire.Model, &wire.UnlockRuleInput{Identifier: &id}, nil)
+		r.Exec(&wire.UnlockRuleInput{Identifier: &id})
 }
 
 func deleteForm(r *page.Request) (*ui.Page, error) {
 	_, err := describe(r)
-	return &ui.Page{Title: "Delete the rule?", Parent: RuleLink(r.Value("id")),
-		Intro: "What is in the Recycle Bin stays there until its time is up.",
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "rbin:DeleteRule"}}, err
+	return ui.Confirmation{Verb: "Delete", What: "the rule", Parent: RuleLink(r.Value("id")),
+		Permission: "rbin:DeleteRule", Effect: "What is in the Recycle Bin stays there until its time is up."}.Page(), err
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
 	return r.Each(rulesPath, "Deleted", func(id string) error {
-		return r.RESTJSON(wire.Model, &wire.DeleteRuleInput{Identifier: &id}, nil)
+		return r.Exec(&wire.DeleteRuleInput{Identifier: &id})
 	})
 }

@@ -4,23 +4,29 @@ import (
 	"cmp"
 	"fmt"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
+	"eucad/api/service"
 )
 
 const (
 	blockTerms = "A Capacity Block reserves capacity for a fixed period. It cannot be modified or cancelled, " +
 		"and its instances are terminated when it expires."
-	defaultHours = "24"
+	defaultHours = 24
 )
 
 // offerings returns the blocks that match the form's fields.
 func offerings(r *page.Request, instanceType string) (options []ui.Option, err error) {
-	out, err := page.Call[wire.DescribeCapacityBlockOfferingsOutput](r, "ec2:DescribeCapacityBlockOfferings", page.Params(
-		"InstanceType", instanceType, "InstanceCount", cmp.Or(r.Value("InstanceCount"), countField.Value),
-		"CapacityDurationHours", cmp.Or(r.Value("CapacityDurationHours"), defaultHours),
-		"StartDateRange", timestamp(r, "StartDate"), "AllAvailabilityZones", "true"))
+	start, err := timestamp(r, "StartDate")
+	if err != nil {
+		return nil, err
+	}
+	out, err := r.Call[wire.DescribeCapacityBlockOfferingsOutput](&wire.DescribeCapacityBlockOfferingsInput{
+		InstanceType: service.Optional(instanceType), InstanceCount: cmp.Or(r.Int("InstanceCount"), new(int64(1))),
+		CapacityDurationHours: cmp.Or(r.Int("CapacityDurationHours"), new(int64(defaultHours))),
+		StartDateRange:        start, AllAvailabilityZones: new(true)})
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +44,7 @@ func purchaseForm(r *page.Request) (*ui.Page, error) {
 	}
 	f := &ui.Form{Submit: "Purchase", Permission: "ec2:PurchaseCapacityBlock", Dynamic: true, Fields: []ui.Field{
 		nameField, types, countField,
-		{Name: "CapacityDurationHours", Label: "Hours", Type: ui.Integer, Value: defaultHours, Required: true},
+		lookup.Integer("CapacityDurationHours", "Hours", defaultHours),
 		startField,
 	}}
 	switch options, err := offerings(r, cmp.Or(r.Value("InstanceType"), types.Value)); {

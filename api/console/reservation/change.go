@@ -1,9 +1,8 @@
 package reservation
 
 import (
-	"net/url"
+	"cmp"
 	"strconv"
-	"strings"
 	"time"
 
 	"eucad/api/console/lookup"
@@ -12,6 +11,7 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 const (
@@ -34,12 +34,24 @@ var (
 		Help: "Leave it empty to keep the reservation until you cancel it."}
 )
 
-// timestamp returns a ui.DateTime field in the API's format. The API refuses a malformed one.
-func timestamp(r *page.Request, name string) string {
-	if t, err := time.Parse(inputLayout, r.Value(name)); err == nil {
-		return t.Format(time.RFC3339)
+// timestamp returns the value of a ui.DateTime field, or nil if it is empty.
+func timestamp(r *page.Request, name string) (*time.Time, error) {
+	if r.Value(name) == "" {
+		return nil, nil
 	}
-	return r.Value(name)
+	for _, layout := range []string{inputLayout, time.RFC3339} {
+		if t, err := time.Parse(layout, r.Value(name)); err == nil {
+			return &t, nil
+		}
+	}
+	return nil, page.Invalid(name, "Enter a date and a time, such as 2030-01-31T09:00.")
+}
+
+// period returns the form's start and end.
+func period(r *page.Request) (start, end *time.Time, _ error) {
+	start, startErr := timestamp(r, "StartDate")
+	end, endErr := timestamp(r, "EndDate")
+	return start, end, cmp.Or(startErr, endErr)
 }
 
 func input(t *time.Time) string {
@@ -70,14 +82,15 @@ func createForm(r *page.Request) (*ui.Page, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	params := page.Params("ClientToken", r.ClientToken(), "InstancePlatform", platform,
-		"InstanceType", r.Value("InstanceType"), "AvailabilityZone", r.Value("AvailabilityZone"),
-		"InstanceCount", r.Value("InstanceCount"), "InstanceMatchCriteria", r.Value("InstanceMatchCriteria"),
-		"StartDate", timestamp(r, "StartDate"), "EndDate", timestamp(r, "EndDate"))
-	for name, values := range tag.WithName(url.Values{}, resourceType, r.Value("Name")) {
-		params[strings.Replace(name, ".", "s.", 1)] = values // this action calls them TagSpecifications
+	start, end, err := period(r)
+	if err != nil {
+		return page.Outcome{}, err
 	}
-	out, err := page.Call[wire.CreateCapacityReservationOutput](r, "ec2:CreateCapacityReservation", params)
+	in := &wire.CreateCapacityReservationInput{ClientToken: service.Optional(r.ClientToken()),
+		InstancePlatform: new(platform), StartDate: start, EndDate: end,
+		TagSpecifications: tag.Named(resourceType, r.Value("Name"))}
+	out, err := r.Call[wire.CreateCapacityReservationOutput](
+		r.Bind(in, "InstanceType", "AvailabilityZone", "InstanceCount", "InstanceMatchCriteria"))
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -108,20 +121,24 @@ func modify(r *page.Request) (page.Outcome, error) {
 		return page.Outcome{}, err
 	}
 	id := *c.CapacityReservationId
-	pairs := []string{"CapacityReservationId", id, "InstanceCount", r.Value("InstanceCount"),
-		"InstanceMatchCriteria", r.Value("InstanceMatchCriteria")}
+	start, end, err := period(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	in := r.Bind(&wire.ModifyCapacityReservationInput{CapacityReservationId: &id}, "InstanceCount",
+		"InstanceMatchCriteria")
 	// Unchanged times are not sent, because the fields drop their seconds.
 	if r.Value("StartDate") != input(c.StartDate) {
-		pairs = append(pairs, "StartDate", timestamp(r, "StartDate"))
+		in.StartDate = start
 	}
 	switch r.Value("EndDate") {
 	case input(c.EndDate):
 	case "":
-		pairs = append(pairs, "EndDateType", "unlimited")
+		in.EndDateType = new("unlimited")
 	default:
-		pairs = append(pairs, "EndDateType", "limited", "EndDate", timestamp(r, "EndDate"))
+		in.EndDateType, in.EndDate = new("limited"), end
 	}
-	return page.Done(ui.Resource(id).URL, "Saved the reservation."), r.Do("ec2:ModifyCapacityReservation", pairs...)
+	return page.Done(ui.Resource(id).URL, "Saved the reservation."), r.Exec(in)
 }
 
 func cancelForm(r *page.Request) (*ui.Page, error) {
@@ -130,13 +147,13 @@ func cancelForm(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	id := *c.CapacityReservationId
-	return &ui.Page{Title: "Cancel " + tag.Label(id, c.Tags) + "?", Parent: ui.Resource(id),
-		Intro: "Others can then take its unused capacity. Its instances keep running as on-demand instances.",
-		Form:  &ui.Form{Submit: "Cancel reservation", Danger: true, Permission: "ec2:CancelCapacityReservation"}}, nil
+	return ui.Confirmation{Verb: "Cancel reservation", Title: "Cancel " + tag.Label(id, c.Tags) + "?",
+		Parent: ui.Resource(id), Permission: "ec2:CancelCapacityReservation",
+		Effect: "Others can then take its unused capacity. Its instances keep running as on-demand instances."}.Page(), nil
 }
 
 func cancel(r *page.Request) (page.Outcome, error) {
 	id := r.PathValue("id")
-	err := r.Do("ec2:CancelCapacityReservation", "CapacityReservationId", id)
+	err := r.Exec(&wire.CancelCapacityReservationInput{CapacityReservationId: &id})
 	return page.Done(ui.Resource(id).URL, "Cancelled the reservation."), err
 }

@@ -10,7 +10,7 @@ import (
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
-	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // launchForm launches instances that name the reservation, which has decided their type and their zone.
@@ -66,17 +66,19 @@ func launch(r *page.Request) (page.Outcome, error) {
 		return page.Outcome{}, err
 	}
 	id := *c.CapacityReservationId
-	params := page.Params("ClientToken", r.ClientToken(), "ImageId", r.Value("ImageId"), "InstanceType", *c.InstanceType,
-		"Placement.AvailabilityZone", *c.AvailabilityZone, "MinCount", r.Value("MaxCount"), "MaxCount", r.Value("MaxCount"),
-		"KeyName", r.FormValue("KeyName"), "SubnetId", r.Value("SubnetId"),
-		"IamInstanceProfile.Name", r.Value("IamInstanceProfile"),
-		"UserData", base64.StdEncoding.EncodeToString([]byte(r.Text("UserData"))),
-		"CapacityReservationSpecification.CapacityReservationTarget.CapacityReservationId", id)
-	if isBlock(c) {
-		params.Set("InstanceMarketOptions.MarketType", "capacity-block")
+	in := &wire.RunInstancesInput{ClientToken: service.Optional(r.ClientToken()), InstanceType: c.InstanceType,
+		Placement: &wire.Placement{AvailabilityZone: c.AvailabilityZone}, MinCount: r.Int("MaxCount"),
+		KeyName: service.Optional(r.FormValue("KeyName")), SecurityGroupIds: lookup.PostedGroups(r),
+		UserData:          service.Optional(base64.StdEncoding.EncodeToString([]byte(r.Text("UserData")))),
+		TagSpecifications: tag.Named("instance", r.Value("Name")),
+		CapacityReservationSpecification: &wire.CapacityReservationSpecification{
+			CapacityReservationTarget: &wire.CapacityReservationTarget{CapacityReservationId: &id}}}
+	if name := r.Optional("IamInstanceProfile"); name != nil {
+		in.IamInstanceProfile = &wire.IamInstanceProfileSpecification{Name: name}
 	}
-	page.Members(params, "SecurityGroupId", lookup.PostedGroups(r))
-	out, err := page.Call[wire.RunInstancesOutput](r, "ec2:RunInstances",
-		tag.WithName(params, "instance", r.Value("Name")))
-	return page.Done(ui.Resource(id).URL, "Launched %d into the reservation.", len(query.Val(out).Instances)), err
+	if isBlock(c) {
+		in.InstanceMarketOptions = &wire.InstanceMarketOptionsRequest{MarketType: new("capacity-block")}
+	}
+	out, err := r.Call[wire.RunInstancesOutput](r.Bind(in, "ImageId", "MaxCount", "SubnetId"))
+	return page.Done(ui.Resource(id).URL, "Launched %d into the reservation.", len(out.Instances)), err
 }

@@ -19,7 +19,7 @@ var purchasing sync.Mutex
 
 // purchased returns the ID of the block that the posted form has already purchased, or "".
 func purchased(r *page.Request) (string, error) {
-	reservations, err := describe(r, "")
+	reservations, err := describe(r)
 	for _, c := range reservations {
 		for _, t := range c.Tags {
 			if query.Val(t.Key) == tokenKey && r.ClientToken() != "" && query.Val(t.Value) == r.ClientToken() {
@@ -57,18 +57,15 @@ func purchase(r *page.Request) (page.Outcome, error) {
 
 // buy purchases the posted offering, tags it with token unless that is "", and returns the block's ID.
 func buy(r *page.Request, token string) (string, error) {
-	params := tag.WithName(page.Params("CapacityBlockOfferingId", r.Value("Offering"), "InstancePlatform", platform),
-		resourceType, r.Value("Name"))
+	specs := tag.Named(resourceType, r.Value("Name"))
 	if token != "" {
-		prefix := "TagSpecification.1.Tag.1."
-		if params.Has(prefix + "Key") {
-			prefix = "TagSpecification.1.Tag.2."
+		if specs == nil {
+			specs = []wire.TagSpecification{{ResourceType: new(resourceType)}}
 		}
-		params.Set("TagSpecification.1.ResourceType", resourceType)
-		params.Set(prefix+"Key", tokenKey)
-		params.Set(prefix+"Value", token)
+		specs[0].Tags = append(specs[0].Tags, wire.Tag{Key: new(tokenKey), Value: &token})
 	}
-	out, err := page.Call[wire.PurchaseCapacityBlockOutput](r, "ec2:PurchaseCapacityBlock", params)
+	out, err := r.Call[wire.PurchaseCapacityBlockOutput](&wire.PurchaseCapacityBlockInput{
+		CapacityBlockOfferingId: r.Optional("Offering"), InstancePlatform: new(platform), TagSpecifications: specs})
 	if err != nil {
 		return "", err
 	}

@@ -30,14 +30,11 @@ func Register(o page.Router) {
 
 var parent = ui.Link("Reservations", "/reservations")
 
-// describe returns the reservation with an ID, or all for "".
-func describe(r *page.Request, id string) ([]wire.CapacityReservation, error) {
-	out, err := page.Call[wire.DescribeCapacityReservationsOutput](r, "ec2:DescribeCapacityReservations",
-		page.Params("CapacityReservationId.1", id))
-	if err != nil {
-		return nil, err
-	}
-	return out.CapacityReservations, nil
+// describe returns the reservations with these IDs, or all.
+func describe(r *page.Request, ids ...string) ([]wire.CapacityReservation, error) {
+	out, err := r.Call[wire.DescribeCapacityReservationsOutput](
+		&wire.DescribeCapacityReservationsInput{CapacityReservationIds: ids})
+	return out.CapacityReservations, err
 }
 
 func get(r *page.Request) (*wire.CapacityReservation, error) {
@@ -72,9 +69,8 @@ func update(r *page.Request, rows []ui.Row) {
 		return
 	}
 	ids := service.Convert(rows, func(row *ui.Row) string { return row.ID })
-	out, _ := page.Call[wire.DescribeCapacityReservationsOutput](r, "ec2:DescribeCapacityReservations",
-		page.Members(page.Params(), "CapacityReservationId", ids)) // one may just have disappeared
-	for _, c := range query.Val(out).CapacityReservations {
+	current, _ := describe(r, ids...) // one may just have disappeared
+	for _, c := range current {
 		copy(rows[slices.Index(ids, *c.CapacityReservationId)].Cells, cells(&c))
 	}
 }
@@ -89,9 +85,9 @@ func list(r *page.Request) (*ui.Page, error) {
 		reservations, err := page.Items(r, page.Collection[wire.CapacityReservation]{
 			Name: "reservations", Table: "capacity_reservation",
 			Key:  func(x *wire.CapacityReservation) (id, order string) { return *x.CapacityReservationId, "" },
-			List: func([]string) ([]wire.CapacityReservation, error) { return describe(r, "") }})
+			List: func([]string) ([]wire.CapacityReservation, error) { return describe(r) }})
 		if rows.Volatile {
-			reservations, err = describe(r, "")
+			reservations, err = describe(r)
 		}
 		for _, c := range reservations {
 			rows.Add(*c.CapacityReservationId, cells(&c)...)
@@ -140,7 +136,8 @@ func detail(r *page.Request) (*ui.Page, error) {
 }
 
 func instances(r *page.Request, c *wire.CapacityReservation) ui.Section {
-	found, err := lookup.InstancesP(r, lookup.FiltersP("capacity-reservation-id", *c.CapacityReservationId))
+	found, err := lookup.Instances(r, wire.DescribeInstancesInput{Filters: lookup.Filters("capacity-reservation-id",
+		*c.CapacityReservationId)})
 	if err != nil {
 		return ui.Box("Instances", ui.Failed(err))
 	}

@@ -4,6 +4,7 @@ import (
 	"eucad/api/console/nic"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
 	"eucad/api/query"
 )
 
@@ -14,20 +15,19 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	deleted := ui.Notice{Tone: ui.Bad, Title: "This deletes these groups with their rules:"}
-	var blocked []ui.Component
+	c := ui.Confirmation{Verb: "Delete", What: "security groups", Parent: parent, Permission: "ec2:DeleteSecurityGroup",
+		Lead: "This deletes these groups with their rules:"}
 	for _, id := range ids {
 		g, err := load(r, id)
 		if err != nil {
 			return nil, err
 		}
-		deleted.Items = append(deleted.Items, link(&g.SecurityGroup))
+		c.Items = append(c.Items, link(&g.SecurityGroup))
 		if notice, ok := g.obstacles(r); ok {
-			blocked = append(blocked, notice)
+			c.Body = append(c.Body, notice)
 		}
 	}
-	return &ui.Page{Title: "Delete security groups?", Parent: parent, Body: append([]ui.Component{deleted}, blocked...),
-		Form: &ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteSecurityGroup"}}, nil
+	return c.Page(), nil
 }
 
 // obstacles says why g cannot be deleted, if that is so.
@@ -46,5 +46,6 @@ func (g *group) obstacles(r *page.Request) (ui.Notice, bool) {
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
-	return r.Each(parent.URL, "Deleted", func(id string) error { return r.Do("ec2:DeleteSecurityGroup", "GroupId", id) })
+	return r.Each(parent.URL, "Deleted",
+		func(id string) error { return r.Exec(&wire.DeleteSecurityGroupInput{GroupId: &id}) })
 }

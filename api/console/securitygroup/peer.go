@@ -22,17 +22,13 @@ const (
 	otherPeer peer = "other" // the choice for one that is entered as text
 )
 
-// A peerKind has the API's parameters for one kind of peer.
-type peerKind struct {
-	list, member string // of an IpPermission
-	modify       string // of ModifySecurityGroupRules
-}
+type peerKind int
 
-var (
-	ipv4Peer  = peerKind{"IpRanges", "CidrIp", "CidrIpv4"}
-	ipv6Peer  = peerKind{"Ipv6Ranges", "CidrIpv6", "CidrIpv6"}
-	groupPeer = peerKind{"Groups", "GroupId", "ReferencedGroupId"}
-	listPeer  = peerKind{"PrefixListIds", "PrefixListId", "PrefixListId"}
+const (
+	ipv4Peer peerKind = iota
+	ipv6Peer
+	groupPeer
+	listPeer
 )
 
 func (p peer) kind() peerKind {
@@ -86,9 +82,9 @@ func peerOptions(r *page.Request, g *group, withLists bool) []ui.Option {
 	if !withLists {
 		return options
 	}
-	out, _ := page.Call[wire.DescribeManagedPrefixListsOutput](r, "ec2:DescribeManagedPrefixLists",
-		page.Params("MaxResults", "100"))
-	for _, l := range query.Val(out).PrefixLists {
+	out, _ := r.Call[wire.DescribeManagedPrefixListsOutput](
+		&wire.DescribeManagedPrefixListsInput{MaxResults: new(int64(100))})
+	for _, l := range out.PrefixLists {
 		options = append(options,
 			ui.Option{Value: query.Val(l.PrefixListId), Label: "Prefix list " + query.Val(l.PrefixListName)})
 	}

@@ -2,14 +2,14 @@ package securitygroup
 
 import (
 	"cmp"
-	"net/url"
 	"slices"
-	"strconv"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // A direction has what differs between inbound and outbound rules.
@@ -40,8 +40,8 @@ type rule struct {
 }
 
 func describeRules(r *page.Request, groupID string) ([]rule, error) {
-	out, err := page.Call[wire.DescribeSecurityGroupRulesOutput](r, "ec2:DescribeSecurityGroupRules",
-		page.Params("Filter.1.Name", "group-id", "Filter.1.Value.1", groupID))
+	out, err := r.Call[wire.DescribeSecurityGroupRulesOutput](
+		&wire.DescribeSecurityGroupRulesInput{Filters: lookup.Filters("group-id", groupID)})
 	if err != nil {
 		return nil, err
 	}
@@ -114,10 +114,38 @@ func readRule(r *page.Request) (rule, error) {
 	return rule{description: r.Value("Description"), traffic: t, peer: p}, cmp.Or(trafficErr, peerErr)
 }
 
-// params returns the parameters for t, whose names start with prefix.
-func (t traffic) params(prefix string) url.Values {
-	return page.Params(prefix+"IpProtocol", t.protocol,
-		prefix+"FromPort", strconv.FormatInt(t.from, 10), prefix+"ToPort", strconv.FormatInt(t.to, 10))
+// permission returns the rule as the actions that add one take it.
+func (x rule) permission() wire.IpPermission {
+	p := wire.IpPermission{IpProtocol: service.Optional(x.traffic.protocol), FromPort: &x.traffic.from,
+		ToPort: &x.traffic.to}
+	switch peer := new(string(x.peer)); x.peer.kind() {
+	case ipv4Peer:
+		p.IpRanges = []wire.IpRange{{CidrIp: peer, Description: &x.description}}
+	case ipv6Peer:
+		p.Ipv6Ranges = []wire.Ipv6Range{{CidrIpv6: peer, Description: &x.description}}
+	case groupPeer:
+		p.UserIdGroupPairs = []wire.UserIdGroupPair{{GroupId: peer, Description: &x.description}}
+	case listPeer:
+		p.PrefixListIds = []wire.PrefixListId{{PrefixListId: peer, Description: &x.description}}
+	}
+	return p
+}
+
+// request returns the rule as ModifySecurityGroupRules takes it.
+func (x rule) request() *wire.SecurityGroupRuleRequest {
+	q := &wire.SecurityGroupRuleRequest{IpProtocol: service.Optional(x.traffic.protocol), FromPort: &x.traffic.from,
+		ToPort: &x.traffic.to, Description: &x.description}
+	switch peer := new(string(x.peer)); x.peer.kind() {
+	case ipv4Peer:
+		q.CidrIpv4 = peer
+	case ipv6Peer:
+		q.CidrIpv6 = peer
+	case groupPeer:
+		q.ReferencedGroupId = peer
+	case listPeer:
+		q.PrefixListId = peer
+	}
+	return q
 }
 
 func (d direction) addForm(r *page.Request) (*ui.Page, error) {
@@ -140,12 +168,12 @@ func (d direction) add(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	const prefix = "IpPermissions.1."
-	id, kind, params := r.PathValue("id"), rule.peer.kind(), rule.traffic.params(prefix)
-	params.Set("GroupId", id)
-	params.Set(prefix+kind.list+".1."+kind.member, string(rule.peer))
-	params.Set(prefix+kind.list+".1.Description", rule.description)
-	_, err = r.Query(d.authorize, params)
+	id, permissions := r.PathValue("id"), []wire.IpPermission{rule.permission()}
+	if d.egress {
+		err = r.Exec(&wire.AuthorizeSecurityGroupEgressInput{GroupId: &id, IpPermissions: permissions})
+	} else {
+		err = r.Exec(&wire.AuthorizeSecurityGroupIngressInput{GroupId: &id, IpPermissions: permissions})
+	}
 	return page.Done(ui.Resource(id).URL, "Added the %s rule.", d.name), err
 }
 
@@ -164,13 +192,9 @@ func (d direction) edit(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	const prefix = "SecurityGroupRule.1.SecurityGroupRule."
-	id, params := r.PathValue("id"), rule.traffic.params(prefix)
-	params.Set("GroupId", id)
-	params.Set("SecurityGroupRule.1.SecurityGroupRuleId", r.PathValue("rule"))
-	params.Set(prefix+rule.peer.kind().modify, string(rule.peer))
-	params.Set(prefix+"Description", rule.description)
-	_, err = r.Query(modifyRules, params)
+	id := r.PathValue("id")
+	err = r.Exec(&wire.ModifySecurityGroupRulesInput{GroupId: &id, SecurityGroupRules: []wire.SecurityGroupRuleUpdate{
+		{SecurityGroupRuleId: new(r.PathValue("rule")), SecurityGroupRule: rule.request()}}})
 	return page.Done(ui.Resource(id).URL, "Saved the %s rule.", d.name), err
 }
 
@@ -179,15 +203,23 @@ func (d direction) deleteForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := g.page("Delete this "+d.name+" rule?", &ui.Form{Submit: "Delete", Danger: true, Permission: d.revoke})
-	p.Intro = "This traffic will be blocked for everything that uses the group, unless another rule allows it."
-	p.Body = []ui.Component{ui.Details{{Label: "Traffic", Value: rule.traffic.value()},
-		{Label: d.peerLabel, Value: rule.peer.value(g)}, {Label: "Description", Value: ui.Text(rule.description)}}}
-	return p, nil
+	details := ui.Details{{Label: "Traffic", Value: rule.traffic.value()},
+		{Label: d.peerLabel, Value: rule.peer.value(g)}, {Label: "Description", Value: ui.Text(rule.description)}}
+	return ui.Confirmation{Verb: "Delete", What: "this " + d.name + " rule", Parent: link(&g.SecurityGroup),
+		Effect:     "This traffic will be blocked for everything that uses the group, unless another rule allows it.",
+		Permission: d.revoke, Body: []ui.Component{details}}.Page(), nil
 }
 
 func (d direction) remove(r *page.Request) (page.Outcome, error) {
 	id := r.PathValue("id")
-	err := r.Do(d.revoke, "GroupId", id, "SecurityGroupRuleId.1", r.PathValue("rule"))
+	err := r.Exec(Revocation(id, r.PathValue("rule"), d.egress))
 	return page.Done(ui.Resource(id).URL, "Deleted the %s rule.", d.name), err
+}
+
+// Revocation returns the input of the action that deletes a group's rule.
+func Revocation(group, rule string, egress bool) any {
+	if egress {
+		return &wire.RevokeSecurityGroupEgressInput{GroupId: &group, SecurityGroupRuleIds: []string{rule}}
+	}
+	return &wire.RevokeSecurityGroupIngressInput{GroupId: &group, SecurityGroupRuleIds: []string{rule}}
 }

@@ -3,7 +3,6 @@ package securitygroup
 
 import (
 	"cmp"
-	"net/url"
 	"slices"
 
 	"eucad/api/console/cache"
@@ -32,12 +31,9 @@ func Register(o page.Router) {
 
 var parent = ui.Link("Security groups", "/security-groups")
 
-func describe(r *page.Request, params url.Values) ([]wire.SecurityGroup, error) {
-	out, err := page.Call[wire.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups", params)
-	if err != nil {
-		return nil, err
-	}
-	return out.SecurityGroups, nil
+func describe(r *page.Request, in wire.DescribeSecurityGroupsInput) ([]wire.SecurityGroup, error) {
+	out, err := r.Call[wire.DescribeSecurityGroupsOutput](&in)
+	return out.SecurityGroups, err
 }
 
 // A group is a security group with all groups of its VPC, which its rules can name.
@@ -54,7 +50,7 @@ type neighbor struct {
 }
 
 func load(r *page.Request, id string) (*group, error) {
-	found, err := describe(r, url.Values{"GroupId.1": {id}})
+	found, err := describe(r, wire.DescribeSecurityGroupsInput{GroupIds: []string{id}})
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +62,7 @@ func load(r *page.Request, id string) (*group, error) {
 func neighbors(r *page.Request, vpc string) (cache.Index[neighbor], error) {
 	return page.Indexed(r, "names of the groups in "+vpc, cache.Watch{Rows: "security_group"},
 		func(ids []string) (entries []cache.Entry[neighbor], _ error) {
-			groups, err := describe(r, lookup.OnlyP("group-id", ids, "vpc-id", vpc))
+			groups, err := describe(r, wire.DescribeSecurityGroupsInput{Filters: lookup.Only("group-id", ids, "vpc-id", vpc)})
 			for _, g := range groups {
 				e := cache.Entry[neighbor]{ID: *g.GroupId, Value: neighbor{name: query.Val(g.GroupName)}}
 				for _, p := range slices.Concat(g.IpPermissions, g.IpPermissionsEgress) {
@@ -103,7 +99,7 @@ func list(r *page.Request) (*ui.Page, error) {
 		Empty: ui.Empty{Text: "No security groups yet. Create a VPC first; each one comes with a default group.",
 			Actions: []ui.Action{r.Action("Create VPC", "/vpcs/create", "ec2:CreateVpc")}}}
 	read := func(rows *page.Rows) error {
-		groups, err := describe(r, lookup.OnlyP("group-id", rows.IDs))
+		groups, err := describe(r, wire.DescribeSecurityGroupsInput{Filters: lookup.Only("group-id", rows.IDs)})
 		for _, g := range groups {
 			rows.Add(query.Val(g.GroupId), link(&g), ui.Text(query.Val(g.Description)), summary(g.IpPermissions),
 				ui.Resource(query.Val(g.VpcId)))
@@ -136,7 +132,8 @@ func detail(r *page.Request) (*ui.Page, error) {
 			ui.Box("Details", d),
 			inbound.section(r, g, rules, err),
 			outbound.section(r, g, rules, err),
-			nic.Section(r, "group-id", g.id, ui.Empty{Text: "Nothing uses this group. Choose it when you launch an instance."}),
+			nic.Section(r, "group-id", g.id,
+				ui.Empty{Text: "Nothing uses this group. Choose it when you launch an instance."}),
 			tag.Section(r, g.id, g.Tags),
 		}}, nil
 }
@@ -158,8 +155,8 @@ func createForm(r *page.Request) (*ui.Page, error) {
 
 func create(r *page.Request) (page.Outcome, error) {
 	name := r.Value("GroupName")
-	out, err := page.Call[wire.CreateSecurityGroupOutput](r, "ec2:CreateSecurityGroup", page.Params("GroupName", name,
-		"GroupDescription", cmp.Or(r.Value("GroupDescription"), name), "VpcId", r.Value("VpcId")))
+	out, err := r.Call[wire.CreateSecurityGroupOutput](&wire.CreateSecurityGroupInput{GroupName: &name,
+		Description: new(cmp.Or(r.Value("GroupDescription"), name)), VpcId: r.Optional("VpcId")})
 	if err != nil {
 		return page.Outcome{}, err
 	}

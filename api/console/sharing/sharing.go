@@ -11,14 +11,20 @@ const Everyone = "all"
 
 // A Kind is a type of resource that can be shared.
 type Kind struct {
-	Path      string // of its list
-	Action    string // that modifies the attribute
-	IDName    string // the action's parameter for the resource
-	Attribute string // the action's parameter for the changes
-	Effect    string // tells the user what sharing allows
+	Path   string // of its list
+	Action string // that modifies the attribute
+	Effect string // tells the user what sharing allows
 
 	// Accounts returns those that a resource is shared with.
 	Accounts func(r *page.Request, id string) ([]string, error)
+	// Input returns the action's input for a change of a resource.
+	Input func(id string, c Change) any
+}
+
+// A Change grants or withdraws the use of a resource.
+type Change struct {
+	Operation        string // "add" or "remove"
+	Accounts, Groups []string
 }
 
 // Register adds the forms.
@@ -52,11 +58,11 @@ func (k *Kind) Section(r *page.Request, id string) ui.Section {
 }
 
 func (k *Kind) modify(r *page.Request, operation, account string) error {
-	member := ".1.UserId"
+	c := Change{Operation: operation, Accounts: []string{account}}
 	if account == Everyone {
-		member = ".1.Group"
+		c.Accounts, c.Groups = nil, c.Accounts
 	}
-	return r.Do(k.Action, k.IDName, r.PathValue("id"), k.Attribute+"."+operation+member, account)
+	return r.Exec(k.Input(r.PathValue("id"), c))
 }
 
 func (k *Kind) shareForm(r *page.Request) (*ui.Page, error) {
@@ -76,19 +82,18 @@ func (k *Kind) share(r *page.Request) (page.Outcome, error) {
 	if public {
 		account = Everyone
 	}
-	err := k.modify(r, "Add", account)
+	err := k.modify(r, "add", account)
 	return page.Done(ui.Resource(r.PathValue("id")).URL, "Shared with %s.", describe(account)), err
 }
 
 func (k *Kind) unshareForm(r *page.Request) (*ui.Page, error) {
-	return &ui.Page{Title: "Stop sharing with " + describe(r.Value("account")) + "?",
-		Parent: ui.Resource(r.PathValue("id")),
-		Intro:  "Instances, volumes and copies that others have already created from it are not affected.",
-		Form:   &ui.Form{Submit: "Stop sharing", Danger: true, Permission: k.Action}}, nil
+	return ui.Confirmation{Verb: "Stop sharing", What: "with " + describe(r.Value("account")),
+		Parent: ui.Resource(r.PathValue("id")), Permission: k.Action,
+		Effect: "Instances, volumes and copies that others have already created from it are not affected."}.Page(), nil
 }
 
 func (k *Kind) unshare(r *page.Request) (page.Outcome, error) {
 	account := r.Value("account")
 	return page.Done(ui.Resource(r.PathValue("id")).URL, "Stopped sharing with %s.", describe(account)),
-		k.modify(r, "Remove", account)
+		k.modify(r, "remove", account)
 }

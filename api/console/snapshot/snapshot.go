@@ -3,7 +3,6 @@ package snapshot
 
 import (
 	"cmp"
-	"net/url"
 	"strconv"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // Register adds the pages.
@@ -28,13 +28,19 @@ func Register(o page.Router) {
 
 var parent = ui.Link("Snapshots", "/snapshots")
 
-var shares = sharing.Kind{Path: parent.URL, Action: "ec2:ModifySnapshotAttribute", IDName: "SnapshotId",
-	Attribute: "CreateVolumePermission", Accounts: sharedWith,
+var shares = sharing.Kind{Path: parent.URL, Action: "ec2:ModifySnapshotAttribute", Accounts: sharedWith,
+	Input:  sharingInput,
 	Effect: "Others can then create volumes from the snapshot, and read all its data."}
 
+func sharingInput(id string, c sharing.Change) any {
+	return &wire.ModifySnapshotAttributeInput{SnapshotId: &id, Attribute: new("createVolumePermission"),
+		OperationType: &c.Operation,
+		UserIds:       c.Accounts, GroupNames: c.Groups}
+}
+
 func sharedWith(r *page.Request, id string) (accounts []string, err error) {
-	out, err := page.Call[wire.DescribeSnapshotAttributeOutput](r, "ec2:DescribeSnapshotAttribute",
-		page.Params("SnapshotId", id, "Attribute", "createVolumePermission"))
+	out, err := r.Call[wire.DescribeSnapshotAttributeOutput](
+		&wire.DescribeSnapshotAttributeInput{SnapshotId: &id, Attribute: new("createVolumePermission")})
 	if err != nil {
 		return nil, err
 	}
@@ -89,15 +95,14 @@ func list(r *page.Request) (*ui.Page, error) {
 }
 
 func readRows(r *page.Request, rows *page.Rows) error {
-	params := lookup.OnlyP("snapshot-id", rows.IDs)
-	params.Set("Owner.1", "self")
-	snapshots, err := lookup.SnapshotsP(r, params)
+	snapshots, err := lookup.Snapshots(r,
+		wire.DescribeSnapshotsInput{Filters: lookup.Only("snapshot-id", rows.IDs), OwnerIds: []string{"self"}})
 	var sources []string
 	for _, s := range snapshots {
 		sources = append(sources, *s.VolumeId)
 	}
 	volumes, _ := lookup.Among(sources, func(ids []string) ([]wire.Volume, error) { // or the list has only their IDs
-		return lookup.VolumesP(r, lookup.OnlyP("volume-id", ids))
+		return lookup.Volumes(r, wire.DescribeVolumesInput{Filters: lookup.Only("volume-id", ids)})
 	})
 	byID, names := map[string]*wire.Volume{}, lookup.InstanceNames(r, lookup.AttachedTo(volumes...)...)
 	for i, v := range volumes {
@@ -117,7 +122,7 @@ func readRows(r *page.Request, rows *page.Rows) error {
 
 func detail(r *page.Request) (*ui.Page, error) {
 	id := r.PathValue("id")
-	found, err := lookup.SnapshotsP(r, page.Params("SnapshotId.1", id))
+	found, err := lookup.Snapshots(r, wire.DescribeSnapshotsInput{SnapshotIds: []string{id}})
 	if err != nil || len(found) == 0 {
 		return nil, cmp.Or(err, page.ErrNotFound)
 	}
@@ -132,8 +137,8 @@ func detail(r *page.Request) (*ui.Page, error) {
 	d.Add("Encrypted", ui.YesNo(*s.Encrypted))
 	d.Add("Owner", ui.Mono(*s.OwnerId))
 	d.Add("Started", ui.Time(*s.StartTime))
-	locks, _ := page.Call[wire.DescribeLockedSnapshotsOutput](r, "ec2:DescribeLockedSnapshots",
-		page.Params("SnapshotId.1", id)) // it needs a permission of its own
+	locks, _ := r.Call[wire.DescribeLockedSnapshotsOutput](
+		&wire.DescribeLockedSnapshotsInput{SnapshotIds: []string{id}}) // it needs a permission of its own
 	for _, l := range query.Val(locks).Snapshots {
 		d.Add("Lock", ui.Text(*l.LockState))
 		d.Add("Locked until", ui.Time(*l.LockExpiresOn))
@@ -157,11 +162,11 @@ func detail(r *page.Request) (*ui.Page, error) {
 
 func createForm(r *page.Request) (*ui.Page, error) {
 	id := r.Value("volume")
-	params := page.Params("VolumeId.1", id)
+	in := wire.DescribeVolumesInput{VolumeIds: []string{id}}
 	if id == "" {
-		lookup.FirstChoices(params)
+		in = wire.DescribeVolumesInput{MaxResults: lookup.ChoicesPage()}
 	}
-	volumes, err := lookup.VolumesP(r, params)
+	volumes, err := lookup.Volumes(r, in)
 	if err != nil {
 		return nil, err
 	}
@@ -192,8 +197,8 @@ func createForm(r *page.Request) (*ui.Page, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	out, err := page.Call[wire.CreateSnapshotOutput](r, "ec2:CreateSnapshot", tag.WithName(
-		page.Params("VolumeId", r.Value("VolumeId"), "Description", r.Value("Description")), "snapshot", r.Value("Name")))
+	out, err := r.Call[wire.CreateSnapshotOutput](&wire.CreateSnapshotInput{VolumeId: r.Optional("VolumeId"),
+		Description: r.Optional("Description"), TagSpecifications: tag.Named("snapshot", r.Value("Name"))})
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -205,25 +210,19 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	snapshots, err := lookup.SnapshotsP(r, page.Members(url.Values{}, "SnapshotId", ids))
+	snapshots, err := lookup.Snapshots(r, wire.DescribeSnapshotsInput{SnapshotIds: ids})
 	if err != nil {
 		return nil, err
 	}
-	deleted := ui.Notice{Tone: ui.Bad, Title: "This deletes:"}
-	for _, s := range snapshots {
-		deleted.Items = append(deleted.Items, named(&s))
-	}
-	return &ui.Page{Title: "Delete snapshots?", Parent: parent, Body: []ui.Component{deleted, users(r, ids)},
-		Intro: "Volumes that were created from them keep their data.",
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteSnapshot"}}, nil
+	return ui.Confirmation{Verb: "Delete", What: "snapshots", Parent: parent, Permission: "ec2:DeleteSnapshot",
+		Effect: "Volumes that were created from them keep their data.", Items: service.Convert(snapshots, named),
+		Body: []ui.Component{users(r, ids)}}.Page(), nil
 }
 
 // users says which images keep these snapshots from being deleted.
 func users(r *page.Request, ids []string) ui.Component {
-	params := lookup.FiltersP("block-device-mapping.snapshot-id", strings.Join(ids, ","))
-	params.Set("Owner.1", "self")
-	params.Set("IncludeDisabled", "true")
-	images, err := lookup.ImagesP(r, params)
+	images, err := lookup.Images(r, wire.DescribeImagesInput{Owners: []string{"self"}, IncludeDisabled: new(true),
+		Filters: lookup.Only("block-device-mapping.snapshot-id", ids)})
 	switch {
 	case err != nil:
 		return ui.Failed(err)
@@ -239,5 +238,6 @@ func users(r *page.Request, ids []string) ui.Component {
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
-	return r.Each(parent.URL, "Deleted", func(id string) error { return r.Do("ec2:DeleteSnapshot", "SnapshotId", id) })
+	return r.Each(parent.URL, "Deleted",
+		func(id string) error { return r.Exec(&wire.DeleteSnapshotInput{SnapshotId: &id}) })
 }

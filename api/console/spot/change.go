@@ -2,7 +2,6 @@ package spot
 
 import (
 	"errors"
-	"net/url"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
@@ -10,6 +9,7 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 func createForm(r *page.Request) (*ui.Page, error) {
@@ -52,20 +52,18 @@ func createForm(r *page.Request) (*ui.Page, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	params := page.Params("ClientToken", r.ClientToken(), "InstanceCount", r.Value("InstanceCount"),
-		"SpotPrice", r.Value("SpotPrice"), "LaunchSpecification.ImageId", r.Value("ImageId"),
-		"LaunchSpecification.InstanceType", r.Value("InstanceType"), "LaunchSpecification.KeyName", r.FormValue("KeyName"),
-		"LaunchSpecification.SubnetId", r.Value("SubnetId"))
-	page.Members(params, "LaunchSpecification.SecurityGroupId", lookup.PostedGroups(r))
+	in := &wire.RequestSpotInstancesInput{ClientToken: service.Optional(r.ClientToken()),
+		TagSpecifications: tag.Named("spot-instances-request", r.Value("Name")),
+		LaunchSpecification: r.Bind(&wire.RequestSpotLaunchSpecification{KeyName: service.Optional(r.FormValue("KeyName")),
+			SecurityGroupIds: lookup.PostedGroups(r)}, "ImageId", "InstanceType", "SubnetId")}
 	switch r.Value("After") {
 	case "stop", "hibernate":
-		params.Set("InstanceInterruptionBehavior", r.Value("After"))
+		in.InstanceInterruptionBehavior = r.Optional("After")
 		fallthrough
 	case "replace":
-		params.Set("Type", "persistent")
+		in.Type = new("persistent")
 	}
-	out, err := page.Call[wire.RequestSpotInstancesOutput](r, "ec2:RequestSpotInstances",
-		tag.WithName(params, "spot-instances-request", r.Value("Name")))
+	out, err := r.Call[wire.RequestSpotInstancesOutput](r.Bind(in, "InstanceCount", "SpotPrice"))
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -85,7 +83,10 @@ func cancelForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	cancelled := ui.Notice{Tone: ui.Bad, Title: "This cancels:"}
+	c := ui.Confirmation{Verb: "Cancel requests", Title: "Cancel Spot requests?", Parent: parent,
+		Permission: "ec2:CancelSpotInstanceRequests", Lead: "This cancels:",
+		Effect: "Running instances continue, and are charged, until you terminate them. Stopped instances are " +
+			"terminated, which deletes their volumes that are marked for deletion with the instance."}
 	var stopped []string
 	for _, s := range requests {
 		item := named(&s)
@@ -96,23 +97,20 @@ func cancelForm(r *page.Request) (*ui.Page, error) {
 			item.Note = "Its stopped instance " + query.Val(s.InstanceId) + " is terminated."
 			stopped = append(stopped, query.Val(s.InstanceId))
 		}
-		cancelled.Items = append(cancelled.Items, item)
+		c.Items = append(c.Items, item)
 	}
-	body := []ui.Component{cancelled}
 	if stopped != nil {
-		instances, err := lookup.InstancesP(r, page.Members(url.Values{}, "InstanceId", stopped))
-		if body = append(body, lookup.Termination(instances)...); err != nil {
-			body = append(body, ui.Failed(err))
+		instances, err := lookup.Instances(r, wire.DescribeInstancesInput{InstanceIds: stopped})
+		c.Body = lookup.Termination(instances)
+		if err != nil {
+			c.Body = append(c.Body, ui.Failed(err))
 		}
 	}
-	return &ui.Page{Title: "Cancel Spot requests?", Parent: parent, Body: body,
-		Intro: "Running instances continue, and are charged, until you terminate them. Stopped instances are " +
-			"terminated, which deletes their volumes that are marked for deletion with the instance.",
-		Form: &ui.Form{Submit: "Cancel requests", Danger: true, Permission: "ec2:CancelSpotInstanceRequests"}}, nil
+	return c.Page(), nil
 }
 
 func cancel(r *page.Request) (page.Outcome, error) {
 	return r.Each(parent.URL, "Cancelled", func(id string) error {
-		return r.Do("ec2:CancelSpotInstanceRequests", "SpotInstanceRequestId.1", id)
+		return r.Exec(&wire.CancelSpotInstanceRequestsInput{SpotInstanceRequestIds: []string{id}})
 	})
 }

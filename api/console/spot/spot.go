@@ -3,7 +3,6 @@ package spot
 
 import (
 	"cmp"
-	"net/url"
 	"strconv"
 	"time"
 
@@ -31,12 +30,9 @@ var (
 )
 
 func describe(r *page.Request, ids ...string) ([]wire.SpotInstanceRequest, error) {
-	out, err := page.Call[wire.DescribeSpotInstanceRequestsOutput](r, "ec2:DescribeSpotInstanceRequests",
-		page.Members(url.Values{}, "SpotInstanceRequestId", ids))
-	if err != nil {
-		return nil, err
-	}
-	return out.SpotInstanceRequests, nil
+	out, err := r.Call[wire.DescribeSpotInstanceRequestsOutput](
+		&wire.DescribeSpotInstanceRequestsInput{SpotInstanceRequestIds: ids})
+	return out.SpotInstanceRequests, err
 }
 
 func named(s *wire.SpotInstanceRequest) ui.Value {
@@ -52,9 +48,9 @@ func list(r *page.Request) (*ui.Page, error) {
 		Empty: ui.Empty{Text: "No Spot requests. Spot instances use spare capacity at a lower price, and can be " +
 			"interrupted with two minutes of notice.", Actions: []ui.Action{create}}}
 	read := func(rows *page.Rows) error {
-		out, err := page.Call[wire.DescribeSpotInstanceRequestsOutput](r, "ec2:DescribeSpotInstanceRequests",
-			lookup.OnlyP("spot-instance-request-id", rows.IDs))
-		requests := query.Val(out).SpotInstanceRequests
+		out, err := r.Call[wire.DescribeSpotInstanceRequestsOutput](
+			&wire.DescribeSpotInstanceRequestsInput{Filters: lookup.Only("spot-instance-request-id", rows.IDs)})
+		requests := out.SpotInstanceRequests
 		for _, s := range requests {
 			instance := ui.Mono(query.Val(s.InstanceId))
 			if *s.State == "active" { // a request outlives its instance
@@ -106,21 +102,13 @@ func detail(r *page.Request) (*ui.Page, error) {
 func prices(r *page.Request) (*ui.Page, error) {
 	t := ui.Table{Label: "Spot prices", Columns: []string{"Instance type", "Zone", "Price per hour"},
 		Empty: ui.Empty{Text: "There are no prices, because the cloud has no zone yet. Ask its operator."}}
-	now := time.Now().UTC().Format(time.RFC3339Nano)
-	params := page.Params("StartTime", now, "EndTime", now) // one price for each type and zone
-	for {
-		out, err := page.Call[wire.DescribeSpotPriceHistoryOutput](r, "ec2:DescribeSpotPriceHistory", params)
-		if err != nil {
-			return nil, err
-		}
-		for _, p := range out.SpotPriceHistory {
-			price := ui.Text(*p.SpotPrice)
-			price.Order, _ = strconv.ParseFloat(price.Text, 64)
-			t.Add("", ui.Text(*p.InstanceType), ui.Text(*p.AvailabilityZone), price)
-		}
-		if out.NextToken == nil {
-			return &ui.Page{Title: "Spot prices", Tabs: tabs, Body: []ui.Component{r.List(t, "Zone")}}, nil
-		}
-		params.Set("NextToken", *out.NextToken)
+	now := time.Now().UTC()
+	all, err := r.All(&wire.DescribeSpotPriceHistoryInput{StartTime: &now, EndTime: &now}, // one for each type and zone
+		func(out *wire.DescribeSpotPriceHistoryOutput) []wire.SpotPrice { return out.SpotPriceHistory })
+	for _, p := range all {
+		price := ui.Text(*p.SpotPrice)
+		price.Order, _ = strconv.ParseFloat(price.Text, 64)
+		t.Add("", ui.Text(*p.InstanceType), ui.Text(*p.AvailabilityZone), price)
 	}
+	return &ui.Page{Title: "Spot prices", Tabs: tabs, Body: []ui.Component{r.List(t, "Zone")}}, err
 }

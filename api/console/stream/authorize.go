@@ -11,6 +11,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"eucad/api/connect"
+	connectwire "eucad/api/connect/wire"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
@@ -65,8 +66,9 @@ func (s *server) authorize(r *page.Request) (*connect.Grant, error) {
 		return nil, err
 	}
 	id := r.PathValue("id")
-	in := map[string]string{"InstanceId": id, "SSHPublicKey": string(ssh.MarshalAuthorizedKey(key))}
-	if err := r.JSON(connect.Action, in, nil); err != nil {
+	in := &connectwire.SendSerialConsoleSSHPublicKeyInput{InstanceId: &id,
+		SSHPublicKey: new(string(ssh.MarshalAuthorizedKey(key)))}
+	if err := r.Exec(in); err != nil {
 		return nil, err
 	}
 	g := s.Connect.Redeem(id, key)
@@ -111,7 +113,7 @@ func history(r *page.Request, port string) string {
 	if port != attach.Serial || !r.May(action) {
 		return ""
 	}
-	out, err := page.Call[wire.GetConsoleOutputOutput](r, action, page.Params("InstanceId", r.PathValue("id")))
+	out, err := r.Call[wire.GetConsoleOutputOutput](&wire.GetConsoleOutputInput{InstanceId: new(r.PathValue("id"))})
 	if err != nil {
 		return ""
 	}

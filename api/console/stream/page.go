@@ -90,7 +90,7 @@ func isGone(state string) bool {
 
 // describe returns an instance's Name tag and state.
 func describe(r *page.Request, id string) (name, state string, err error) {
-	out, err := page.Call[wire.DescribeInstancesOutput](r, "ec2:DescribeInstances", page.Params("InstanceId.1", id))
+	out, err := r.Call[wire.DescribeInstancesOutput](&wire.DescribeInstancesInput{InstanceIds: []string{id}})
 	if err != nil {
 		return "", "", err
 	}
@@ -108,12 +108,12 @@ func describe(r *page.Request, id string) (name, state string, err error) {
 
 // isTurnedOff is false if the setting cannot be read. The request for a ticket then reports it.
 func isTurnedOff(r *page.Request) bool {
-	out, err := page.Call[wire.GetSerialConsoleAccessStatusOutput](r, "ec2:GetSerialConsoleAccessStatus", nil)
+	out, err := r.Call[wire.GetSerialConsoleAccessStatusOutput](&wire.GetSerialConsoleAccessStatusInput{})
 	return err == nil && !query.Val(out.SerialConsoleAccessEnabled)
 }
 
 func enable(r *page.Request, port string) (page.Outcome, error) {
-	return page.Outcome{URL: pageURL(r.PathValue("id"), port)}, r.Do("ec2:EnableSerialConsoleAccess")
+	return page.Outcome{URL: pageURL(r.PathValue("id"), port)}, r.Exec(&wire.EnableSerialConsoleAccessInput{})
 }
 
 func (s *server) sshSection(r *page.Request, id string) ui.Section {

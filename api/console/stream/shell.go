@@ -31,7 +31,7 @@ const (
 
 func (s *server) showShell(r *page.Request, p *ui.Page, id string) (err error) {
 	var causes []string
-	if r.JSON("ssm:GetConnectionStatus", map[string]string{"Target": id}, nil) == nil { // else StartSession explains
+	if r.Exec(&wire.GetConnectionStatusInput{Target: &id}) == nil { // else StartSession explains
 		causes, err = s.Sessions.Diagnose(r.Context(), r.Session.Viewer.Account, id)
 	}
 	switch {
@@ -53,8 +53,7 @@ func (s *server) showShell(r *page.Request, p *ui.Page, id string) (err error) {
 }
 
 func serveShellTicket(w http.ResponseWriter, r *page.Request) error {
-	out, err := page.Wire[wire.StartSessionOutput](r, startSession,
-		&wire.StartSessionInput{Target: new(r.PathValue("id"))})
+	out, err := r.Call[wire.StartSessionOutput](&wire.StartSessionInput{Target: new(r.PathValue("id"))})
 	if err != nil {
 		return refusal(r, err).send(w)
 	}

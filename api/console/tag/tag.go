@@ -37,14 +37,12 @@ func Label(id string, tags []wire.Tag) string {
 	return id
 }
 
-// WithName adds a name, unless it is "", to the parameters of an action that creates a resource, and returns them.
-func WithName(params url.Values, resourceType, name string) url.Values {
-	if name != "" {
-		params.Set("TagSpecification.1.ResourceType", resourceType)
-		params.Set("TagSpecification.1.Tag.1.Key", "Name")
-		params.Set("TagSpecification.1.Tag.1.Value", name)
+// Named returns the tags that give a new resource a name, or none for "".
+func Named(resourceType, name string) []wire.TagSpecification {
+	if name == "" {
+		return nil
 	}
-	return params
+	return []wire.TagSpecification{{ResourceType: &resourceType, Tags: []wire.Tag{{Key: new("Name"), Value: &name}}}}
 }
 
 // Section lists a resource's tags.
@@ -73,9 +71,9 @@ func parent(r *page.Request) ui.Value {
 
 // stored returns the value of a tag of the resource in the URL.
 func stored(r *page.Request, key string) (value string, exists bool, err error) {
-	out, err := page.Call[wire.DescribeTagsOutput](r, "ec2:DescribeTags",
-		page.Params("Filter.1.Name", "resource-id", "Filter.1.Value.1", r.PathValue("id")))
-	for _, t := range query.Val(out).Tags {
+	out, err := r.Call[wire.DescribeTagsOutput](
+		&wire.DescribeTagsInput{Filters: []wire.Filter{{Name: new("resource-id"), Values: []string{r.PathValue("id")}}}})
+	for _, t := range out.Tags {
 		if query.Val(t.Key) == key {
 			return query.Val(t.Value), true, nil
 		}
@@ -109,15 +107,15 @@ func edit(r *page.Request) (page.Outcome, error) {
 	case adding && exists:
 		return page.Outcome{}, page.Invalid("Key", "The resource already has this tag. Use Edit tag to change its value.")
 	}
-	err = r.Do("ec2:CreateTags", "ResourceId.1", r.PathValue("id"), "Tag.1.Key", key,
-		"Tag.1.Value", textfield.Value(r, "Value", value))
+	err = r.Exec(&wire.CreateTagsInput{Resources: []string{r.PathValue("id")},
+		Tags: []wire.Tag{{Key: &key, Value: new(textfield.Value(r, "Value", value))}}})
 	return page.Done(parent(r).URL, "Saved the tag %s.", key), err
 }
 
 func deleteForm(r *page.Request) (*ui.Page, error) {
-	return &ui.Page{Title: "Delete the tag " + r.FormValue("key") + "?", Parent: parent(r),
-		Intro: "Policies and programs that select resources by this tag will not find this one.",
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteTags"}}, nil
+	return ui.Confirmation{Verb: "Delete", What: "the tag " + r.FormValue("key"), Parent: parent(r),
+		Permission: "ec2:DeleteTags",
+		Effect:     "Policies and programs that select resources by this tag will not find this one."}.Page(), nil
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
@@ -125,6 +123,6 @@ func remove(r *page.Request) (page.Outcome, error) {
 	if key == "" { // DeleteTags would delete all tags
 		return page.Outcome{}, page.Invalid("key", "The URL does not say which tag to delete.")
 	}
-	err := r.Do("ec2:DeleteTags", "ResourceId.1", r.PathValue("id"), "Tag.1.Key", key)
+	err := r.Exec(&wire.DeleteTagsInput{Resources: []string{r.PathValue("id")}, Tags: []wire.Tag{{Key: &key}}})
 	return page.Done(parent(r).URL, "Deleted the tag %s.", key), err
 }

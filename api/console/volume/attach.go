@@ -69,18 +69,20 @@ func candidates(r *page.Request) (instances []wire.Instance, more bool, v *wire.
 		}
 		filters = append(filters, "availability-zone", *v.AvailabilityZone)
 	}
-	params := lookup.FiltersP(filters...)
+	in := wire.DescribeInstancesInput{Filters: lookup.Filters(filters...)}
 	if id := r.Value("instance"); id != "" {
-		params.Set("InstanceId.1", id)
+		in.InstanceIds = []string{id}
 	} else {
-		lookup.FirstChoices(params)
+		in.MaxResults = lookup.ChoicesPage()
 	}
-	instances, err = lookup.InstancesP(r, params)
+	instances, err = lookup.Instances(r, in)
 	more = len(instances) > lookup.MaxChoices
 	typed := r.Value("InstanceId")
 	if more && cloud.CheckID("i", typed) == nil &&
 		!slices.ContainsFunc(instances, func(i wire.Instance) bool { return *i.InstanceId == typed }) {
-		others, _ := lookup.InstancesP(r, lookup.OnlyP("instance-id", []string{typed}, filters...)) // attach says why not
+		// If this fails, attach says why.
+		others, _ := lookup.Instances(r,
+			wire.DescribeInstancesInput{Filters: lookup.Only("instance-id", []string{typed}, filters...)})
 		instances = append(instances, others...)
 	}
 	return slices.DeleteFunc(instances, func(i wire.Instance) bool { return v != nil && !fits(v, &i) }), more, v, err
@@ -163,7 +165,8 @@ func volumeFields(r *page.Request, i *wire.Instance, v *wire.Volume) ([]ui.Field
 func freeVolumes(r *page.Request, zone string) (cache.Index[ui.Option], error) {
 	return page.Indexed(r, "free volumes in "+zone, cache.Watch{Rows: "volume"},
 		func(ids []string) (free []cache.Entry[ui.Option], _ error) {
-			volumes, err := lookup.VolumesP(r, lookup.OnlyP("volume-id", ids, "availability-zone", zone))
+			volumes, err := lookup.Volumes(r,
+				wire.DescribeVolumesInput{Filters: lookup.Only("volume-id", ids, "availability-zone", zone)})
 			for _, v := range volumes {
 				if isFree(&v) {
 					free = append(free,
@@ -186,7 +189,8 @@ func attach(r *page.Request) (page.Outcome, error) {
 	if id != newVolume {
 		return attachWhenReady(r, id, i)
 	}
-	id, err = createVolume(r, page.Params("AvailabilityZone", *i.Placement.AvailabilityZone, "VolumeType", "gp3"))
+	id, err = createVolume(r, &wire.CreateVolumeInput{AvailabilityZone: i.Placement.AvailabilityZone,
+		VolumeType: new("gp3")})
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -206,7 +210,7 @@ func attachWhenReady(r *page.Request, id string, i *wire.Instance) (page.Outcome
 		return page.Done(ui.Resource(id).URL, "The volume is already attached to %s.", *i.InstanceId), nil
 	}
 	device := cmp.Or(r.Value("Device"), freeDevice(i))
-	err = r.Do("ec2:AttachVolume", "VolumeId", id, "InstanceId", *i.InstanceId, "Device", device)
+	err = r.Exec(&wire.AttachVolumeInput{VolumeId: &id, InstanceId: i.InstanceId, Device: &device})
 	return page.Done(ui.Resource(id).URL, "Attaching the volume to %s as %s.", *i.InstanceId, device), err
 }
 
@@ -246,17 +250,18 @@ func detachForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &ui.Page{Title: "Detach " + tag.Label(*v.VolumeId, v.Tags) + "?", Parent: ui.Resource(*v.VolumeId),
-		Intro: "Unmount it in the instance first, or unwritten data is lost. The volume is kept. " +
+	return ui.Confirmation{Verb: "Detach", What: tag.Label(*v.VolumeId, v.Tags), Parent: ui.Resource(*v.VolumeId),
+		Effect: "Unmount it in the instance first, or unwritten data is lost. The volume is kept. " +
 			"A root volume can be detached only while its instance is stopped.",
-		Body: memoryWarnings(r, v, "Detaching the volume"),
-		Form: &ui.Form{Submit: "Detach", Danger: true, Permission: "ec2:DetachVolume", Fields: []ui.Field{
+		Body:       memoryWarnings(r, v, "Detaching the volume"),
+		Permission: "ec2:DetachVolume", Fields: []ui.Field{
 			{Name: "Force", Label: "Force, even if the instance does not release it", Type: ui.Checkbox},
-		}}}, nil
+		}}.Page(), nil
 }
 
 func detach(r *page.Request) (page.Outcome, error) {
 	id := r.PathValue("id")
-	err := r.Do("ec2:DetachVolume", "VolumeId", id, "InstanceId", r.Value("instance"), "Force", r.Value("Force"))
+	err := r.Exec(&wire.DetachVolumeInput{VolumeId: &id, InstanceId: r.Optional("instance"),
+		Force: new(r.Checked("Force"))})
 	return page.Done(ui.Resource(id).URL, "Detaching the volume."), err
 }

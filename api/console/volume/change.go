@@ -2,7 +2,6 @@ package volume
 
 import (
 	"cmp"
-	"net/url"
 	"strconv"
 
 	"eucad/api/console/lookup"
@@ -10,6 +9,7 @@ import (
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
+	"eucad/api/service"
 	"eucad/store/cloud"
 )
 
@@ -25,7 +25,7 @@ func createForm(r *page.Request) (*ui.Page, error) {
 	zone := ui.Field{Name: "AvailabilityZone", Label: "Zone", Required: true,
 		Help: "Only instances in this zone can use the volume."}
 	if id := r.Value("snapshot"); id != "" {
-		found, err := lookup.SnapshotsP(r, page.Params("SnapshotId.1", id))
+		found, err := lookup.Snapshots(r, wire.DescribeSnapshotsInput{SnapshotIds: []string{id}})
 		if err != nil || len(found) == 0 {
 			return nil, cmp.Or(err, page.ErrNotFound)
 		}
@@ -45,13 +45,10 @@ func createForm(r *page.Request) (*ui.Page, error) {
 	return p, nil
 }
 
-// createVolume adds the fields that all forms for a new volume have to params, and returns the volume's ID.
-func createVolume(r *page.Request, params url.Values) (string, error) {
-	params.Set("Size", r.Value("Size"))
-	if token := r.ClientToken(); token != "" {
-		params.Set("ClientToken", token)
-	}
-	out, err := page.Call[wire.CreateVolumeOutput](r, "ec2:CreateVolume", tag.WithName(params, "volume", r.Value("Name")))
+// createVolume adds the fields that all forms for a new volume have to in, and returns the volume's ID.
+func createVolume(r *page.Request, in *wire.CreateVolumeInput) (string, error) {
+	in.ClientToken, in.TagSpecifications = service.Optional(r.ClientToken()), tag.Named("volume", r.Value("Name"))
+	out, err := r.Call[wire.CreateVolumeOutput](r.Bind(in, "Size"))
 	if err != nil {
 		return "", err
 	}
@@ -59,9 +56,8 @@ func createVolume(r *page.Request, params url.Values) (string, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	id, err := createVolume(r, page.Params("AvailabilityZone", r.Value("AvailabilityZone"),
-		"SnapshotId", r.Value("snapshot"), "VolumeType", r.Value("VolumeType"), "Iops", r.Value("Iops"),
-		"Encrypted", r.Value("Encrypted")))
+	id, err := createVolume(r, r.Bind(&wire.CreateVolumeInput{SnapshotId: r.Optional("snapshot")},
+		"AvailabilityZone", "VolumeType", "Iops", "Encrypted"))
 	return page.Done(ui.Resource(id).URL, "Created the volume %s.", id), err
 }
 
@@ -83,7 +79,7 @@ func grow(r *page.Request) (page.Outcome, error) {
 	if size == "" { // ModifyVolume would succeed and change nothing
 		return page.Outcome{}, page.Invalid("Size", "Enter the new size.")
 	}
-	err := r.Do("ec2:ModifyVolume", "VolumeId", id, "Size", size)
+	err := r.Exec(&wire.ModifyVolumeInput{VolumeId: &id, Size: r.Int("Size")})
 	return page.Done(ui.Resource(id).URL, "Growing the volume to %s GiB.", size), err
 }
 
@@ -92,28 +88,25 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	volumes, err := lookup.VolumesP(r, page.Members(url.Values{}, "VolumeId", ids))
+	volumes, err := lookup.Volumes(r, wire.DescribeVolumesInput{VolumeIds: ids})
 	if err != nil {
 		return nil, err
 	}
-	deleted := ui.Notice{Tone: ui.Bad, Title: "This deletes these volumes and all their data:"}
+	c := ui.Confirmation{Verb: "Delete", What: "volumes", Parent: parent, Permission: "ec2:DeleteVolume",
+		Effect: "Their snapshots are kept.", Lead: "This deletes these volumes and all their data:"}
 	attached := ui.Notice{Tone: ui.Warning, Title: "These are attached, and must be detached first:"}
 	for _, v := range volumes {
-		deleted.Items = append(deleted.Items, named(&v)) // an attached one too: it may be detached before the click
+		c.Items = append(c.Items, named(&v)) // an attached one too: it may be detached before the click
 		if len(v.Attachments) > 0 {
 			attached.Items = append(attached.Items, named(&v))
 		}
 	}
-	p := &ui.Page{Title: "Delete volumes?", Parent: parent, Intro: "Their snapshots are kept.",
-		Form: &ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteVolume"}}
-	for _, n := range []ui.Notice{deleted, attached} {
-		if n.Items != nil {
-			p.Body = append(p.Body, n)
-		}
+	if attached.Items != nil {
+		c.Body = []ui.Component{attached}
 	}
-	return p, nil
+	return c.Page(), nil
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
-	return r.Each(parent.URL, "Deleted", func(id string) error { return r.Do("ec2:DeleteVolume", "VolumeId", id) })
+	return r.Each(parent.URL, "Deleted", func(id string) error { return r.Exec(&wire.DeleteVolumeInput{VolumeId: &id}) })
 }

@@ -7,6 +7,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
+	"eucad/api/ec2/wire"
 	"eucad/store/cloud"
 )
 
@@ -38,6 +39,6 @@ func typeForm(r *page.Request) (*ui.Page, error) {
 
 func changeType(r *page.Request) (page.Outcome, error) {
 	id := r.PathValue("id")
-	return page.Done(ui.Resource(id).URL, "Changing the volume."), r.Do("ec2:ModifyVolume", "VolumeId", id,
-		"VolumeType", r.Value("VolumeType"), "Iops", r.Value("Iops"), "Throughput", r.Value("Throughput"))
+	return page.Done(ui.Resource(id).URL, "Changing the volume."),
+		r.Exec(r.Bind(&wire.ModifyVolumeInput{VolumeId: &id}, "VolumeType", "Iops", "Throughput"))
 }

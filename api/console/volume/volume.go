@@ -3,7 +3,6 @@ package volume
 
 import (
 	"cmp"
-	"net/url"
 
 	"eucad/api/console/cache"
 	"eucad/api/console/lookup"
@@ -30,7 +29,7 @@ func Register(o page.Router) {
 var parent = ui.Link("Volumes", "/volumes")
 
 func get(r *page.Request, id string) (*wire.Volume, error) {
-	volumes, err := lookup.VolumesP(r, url.Values{"VolumeId.1": {id}})
+	volumes, err := lookup.Volumes(r, wire.DescribeVolumesInput{VolumeIds: []string{id}})
 	if err != nil || len(volumes) == 0 {
 		return nil, cmp.Or(err, page.ErrNotFound)
 	}
@@ -66,7 +65,7 @@ func list(r *page.Request) (*ui.Page, error) {
 }
 
 func readRows(r *page.Request, rows *page.Rows) error {
-	volumes, err := lookup.VolumesP(r, lookup.OnlyP("volume-id", rows.IDs))
+	volumes, err := lookup.Volumes(r, wire.DescribeVolumesInput{Filters: lookup.Only("volume-id", rows.IDs)})
 	names := lookup.InstanceNames(r, lookup.AttachedTo(volumes...)...)
 	for _, v := range volumes {
 		var instances []ui.Value
@@ -135,7 +134,7 @@ func attachments(r *page.Request, v *wire.Volume) ui.Section {
 }
 
 func snapshots(r *page.Request, id string) ui.Section {
-	found, err := lookup.SnapshotsP(r, lookup.FiltersP("volume-id", id))
+	found, err := lookup.Snapshots(r, wire.DescribeSnapshotsInput{Filters: lookup.Filters("volume-id", id)})
 	if err != nil {
 		return ui.Box("Snapshots", ui.Failed(err))
 	}

@@ -2,7 +2,6 @@ package vpc
 
 import (
 	"net/netip"
-	"net/url"
 	"slices"
 
 	"eucad/api/console/lookup"
@@ -21,8 +20,9 @@ func createForm(r *page.Request) (*ui.Page, error) {
 	return &ui.Page{Title: "Create VPC", Parent: parent,
 		Form: &ui.Form{Submit: "Create", Permission: "ec2:CreateVpc", Fields: []ui.Field{
 			nameField,
-			{Name: "CidrBlock", Label: "IPv4 range", Value: "10.0.0.0/16", Required: true, Causes: []string{"InvalidVpc.Range"},
-				Help: "From /16 to /28. VPCs can be peered only if their ranges do not overlap."},
+			{Name: "CidrBlock", Label: "IPv4 range", Value: "10.0.0.0/16", Required: true,
+				Causes: []string{"InvalidVpc.Range"},
+				Help:   "From /16 to /28. VPCs can be peered only if their ranges do not overlap."},
 			{Name: "public-subnet", Label: "Add a public subnet and an internet gateway", Type: ui.Checkbox, Value: "true",
 				Help: "Instances in this subnet get a public IP address. Without a subnet, nothing can be launched yet."},
 			zoneField(r, "Zone of the subnet"),
@@ -30,8 +30,8 @@ func createForm(r *page.Request) (*ui.Page, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	out, err := page.Call[wire.CreateVpcOutput](r, "ec2:CreateVpc",
-		tag.WithName(page.Params("CidrBlock", r.Value("CidrBlock")), "vpc", r.Value("Name")))
+	out, err := r.Call[wire.CreateVpcOutput](
+		&wire.CreateVpcInput{CidrBlock: r.Optional("CidrBlock"), TagSpecifications: tag.Named("vpc", r.Value("Name"))})
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -45,7 +45,7 @@ func create(r *page.Request) (page.Outcome, error) {
 
 // addPublicSubnet uses a table of its own, so that subnets that are added later are private.
 func addPublicSubnet(r *page.Request, n *network, done *progress) error {
-	subnet, err := newSubnet(r, page.Params("VpcId", n.id, "CidrBlock", n.freeBlock()), "public", done)
+	subnet, err := newSubnet(r, &wire.CreateSubnetInput{VpcId: &n.id, CidrBlock: new(n.freeBlock())}, "public", done)
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func addPublicSubnet(r *page.Request, n *network, done *progress) error {
 		return err
 	}
 	done.add("created the route table " + table)
-	err = r.Do("ec2:CreateRoute", "RouteTableId", table, "DestinationCidrBlock", everywhere, "GatewayId", gateway)
+	err = r.Exec(&wire.CreateRouteInput{RouteTableId: &table, DestinationCidrBlock: new(everywhere), GatewayId: &gateway})
 	if err != nil {
 		return err
 	}
@@ -66,11 +66,9 @@ func addPublicSubnet(r *page.Request, n *network, done *progress) error {
 	return configureSubnet(r, subnet, table, true, done)
 }
 
-func newSubnet(r *page.Request, params url.Values, name string, done *progress) (id string, err error) {
-	if zone := r.Value("AvailabilityZone"); zone != "" {
-		params.Set("AvailabilityZone", zone)
-	}
-	out, err := page.Call[wire.CreateSubnetOutput](r, "ec2:CreateSubnet", tag.WithName(params, "subnet", name))
+func newSubnet(r *page.Request, in *wire.CreateSubnetInput, name string, done *progress) (id string, err error) {
+	in.AvailabilityZone, in.TagSpecifications = r.Optional("AvailabilityZone"), tag.Named("subnet", name)
+	out, err := r.Call[wire.CreateSubnetOutput](in)
 	if err != nil {
 		return "", err
 	}
@@ -82,7 +80,7 @@ func newSubnet(r *page.Request, params url.Values, name string, done *progress) 
 // configureSubnet sets what CreateSubnet has no parameters for. table may be "".
 func configureSubnet(r *page.Request, id, table string, publicIP bool, done *progress) error {
 	if table != "" {
-		if err := r.Do("ec2:AssociateRouteTable", "RouteTableId", table, "SubnetId", id); err != nil {
+		if err := r.Exec(&wire.AssociateRouteTableInput{RouteTableId: &table, SubnetId: &id}); err != nil {
 			return err
 		}
 		done.add("chose the subnet's route table")
@@ -150,8 +148,8 @@ func createSubnetForm(r *page.Request) (*ui.Page, error) {
 func createSubnet(r *page.Request) (page.Outcome, error) {
 	var done progress
 	vpc := r.PathValue("id")
-	id, err := newSubnet(r, page.Params("VpcId", vpc, "CidrBlock", r.Value("CidrBlock"),
-		"Ipv6CidrBlock", r.Value("Ipv6CidrBlock")), r.Value("Name"), &done)
+	in := r.Bind(&wire.CreateSubnetInput{VpcId: &vpc}, "CidrBlock", "Ipv6CidrBlock")
+	id, err := newSubnet(r, in, r.Value("Name"), &done)
 	if err == nil {
 		err = configureSubnet(r, id, r.Value("RouteTableId"), r.Value("MapPublicIpOnLaunch") != "", &done)
 	}

@@ -5,40 +5,48 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"maps"
-	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/nic"
 	"eucad/api/console/page"
+	"eucad/api/console/securitygroup"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store/cloud"
 )
 
 // A step is one call of a deletion that takes several.
 type step struct {
-	action string
-	params url.Values
-	done   string
+	in   any // of an action of EC2
+	done string
+}
+
+// call makes the step's call, or only checks whether it is allowed.
+func (s step) call(r *page.Request, dryRun bool) error {
+	reflect.ValueOf(s.in).Elem().FieldByName("DryRun").Set(reflect.ValueOf(service.Optional(dryRun)))
+	if _, ok := s.in.(*wire.DeleteVpcEndpointsInput); ok {
+		out, err := r.Call[wire.DeleteVpcEndpointsOutput](s.in)
+		return cmp.Or(err, unsuccessful(out))
+	}
+	return r.Exec(s.in)
 }
 
 // run tries all steps with DryRun first, so that a missing permission does not leave the work half done.
 // Other errors of a dry run are expected, because the earlier steps have not happened.
 func run(r *page.Request, steps []step) (done progress, err error) {
 	for _, s := range steps {
-		params := maps.Clone(s.params)
-		params.Set("DryRun", "true")
-		if _, err := r.Query(s.action, params); ui.Denied(err) || cloud.FaultCode(err) == cloud.TooManyCalls {
+		if err := s.call(r, true); ui.Denied(err) || cloud.FaultCode(err) == cloud.TooManyCalls {
 			return nil, err
 		}
 	}
 	for _, s := range steps {
-		out, err := r.Query(s.action, s.params)
-		if err = cmp.Or(err, unsuccessful(out)); err != nil {
+		if err := s.call(r, false); err != nil {
 			return done, err
 		}
 		done.add(s.done)
@@ -47,9 +55,8 @@ func run(r *page.Request, steps []step) (done progress, err error) {
 }
 
 // unsuccessful returns the failure that DeleteVpcEndpoints reports in a successful response, if there is one.
-func unsuccessful(out any) error {
-	deleted, _ := out.(*wire.DeleteVpcEndpointsOutput)
-	if deleted == nil || len(deleted.Unsuccessful) == 0 {
+func unsuccessful(deleted *wire.DeleteVpcEndpointsOutput) error {
+	if len(deleted.Unsuccessful) == 0 {
 		return nil
 	}
 	e := query.Val(deleted.Unsuccessful[0].Error)
@@ -65,19 +72,19 @@ type deletion struct {
 	blocking []ui.Component
 }
 
-// add plans the deletion of a part. Without an action, the part is deleted by DeleteVpc.
-func (d *deletion) add(kind, id, name, action, parameter string) {
+// add plans the deletion of a part. If in is nil, the part is deleted by DeleteVpc.
+func (d *deletion) add(kind, id, name string, in any) {
 	d.deleted = append(d.deleted, ui.Text(kind+" "+label(ui.Named(id, name))))
-	if action != "" {
-		d.steps = append(d.steps, step{action, page.Params(parameter, id), "deleted " + id})
+	if in != nil {
+		d.steps = append(d.steps, step{in, "deleted " + id})
 	}
 }
 
-func unless(implicit bool, action string) string {
+func unless(implicit bool, in any) any {
 	if implicit {
-		return ""
+		return nil
 	}
-	return action
+	return in
 }
 
 // digest changes whenever what would be deleted does.
@@ -104,23 +111,24 @@ func (n *network) planDeletion(r *page.Request) (*deletion, error) {
 	}
 	n.planGateways(d)
 	for _, s := range n.subnets {
-		d.add("Subnet", s.id, tag.Name(s.Tags), "ec2:DeleteSubnet", "SubnetId")
+		d.add("Subnet", s.id, tag.Name(s.Tags), &wire.DeleteSubnetInput{SubnetId: s.SubnetId})
 	}
 	for _, t := range n.tables {
-		d.add("Route table", t.id, tag.Name(t.Tags), unless(t.main, "ec2:DeleteRouteTable"), "RouteTableId")
+		d.add("Route table", t.id, tag.Name(t.Tags), unless(t.main, &wire.DeleteRouteTableInput{RouteTableId: &t.id}))
 	}
-	acls, err := page.Call[wire.DescribeNetworkAclsOutput](r, "ec2:DescribeNetworkAcls", lookup.FiltersP("vpc-id", n.id))
+	acls, err := r.Call[wire.DescribeNetworkAclsOutput](
+		&wire.DescribeNetworkAclsInput{Filters: lookup.Filters("vpc-id", n.id)})
 	if err != nil {
 		return nil, err
 	}
 	for _, a := range acls.NetworkAcls {
 		d.add("Network ACL", query.Val(a.NetworkAclId), tag.Name(a.Tags),
-			unless(query.Val(a.IsDefault), "ec2:DeleteNetworkAcl"), "NetworkAclId")
+			unless(query.Val(a.IsDefault), &wire.DeleteNetworkAclInput{NetworkAclId: a.NetworkAclId}))
 	}
 	if err := n.planGroups(r, d); err != nil {
 		return nil, err
 	}
-	d.steps = append(d.steps, step{"ec2:DeleteVpc", page.Params("VpcId", n.id), "deleted " + n.id})
+	d.steps = append(d.steps, step{&wire.DeleteVpcInput{VpcId: &n.id}, "deleted " + n.id})
 	return d, nil
 }
 
@@ -130,24 +138,24 @@ func (n *network) planGateways(d *deletion) {
 		switch {
 		case len(g.location) > 0: // its network interface blocks the deletion
 		case kind == internetGateway:
-			d.add(kind.name, g.id, name, "", "")
+			d.add(kind.name, g.id, name, nil)
 			d.steps = append(d.steps, gatewaySteps(n.id, g.id)...)
 		case kind == localGateway:
-			d.add("Local gateway association", g.association, name, disassociateAction, associationParameter)
+			d.add("Local gateway association", g.association, name, disassociation(g.association))
 		case kind == egressGateway:
-			d.add(kind.name, g.id, name, "ec2:DeleteEgressOnlyInternetGateway", "EgressOnlyInternetGatewayId")
+			d.add(kind.name, g.id, name, &wire.DeleteEgressOnlyInternetGatewayInput{EgressOnlyInternetGatewayId: &g.id})
 		case strings.HasPrefix(g.id, "vpce-"):
-			d.add(kind.name, g.id, name, "ec2:DeleteVpcEndpoints", "VpcEndpointId.1")
+			d.add(kind.name, g.id, name, &wire.DeleteVpcEndpointsInput{VpcEndpointIds: []string{g.id}})
 		default: // a peering connection
-			d.add(kind.name, g.id, name, "", "")
+			d.add(kind.name, g.id, name, nil)
 		}
 	}
 }
 
 // planGroups first revokes the rules that name other groups, because such a group cannot be deleted.
 func (n *network) planGroups(r *page.Request, d *deletion) error {
-	groups, err := page.Call[wire.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups",
-		lookup.FiltersP("vpc-id", n.id))
+	groups, err := r.Call[wire.DescribeSecurityGroupsOutput](
+		&wire.DescribeSecurityGroupsInput{Filters: lookup.Filters("vpc-id", n.id)})
 	if err != nil {
 		return err
 	}
@@ -157,9 +165,9 @@ func (n *network) planGroups(r *page.Request, d *deletion) error {
 	}
 	if len(groups.SecurityGroups) > 1 {
 		rules, err := lookup.Among(slices.Collect(maps.Keys(inVPC)), func(ids []string) ([]wire.SecurityGroupRule, error) {
-			out, err := page.Call[wire.DescribeSecurityGroupRulesOutput](r, "ec2:DescribeSecurityGroupRules",
-				lookup.OnlyP("group-id", ids))
-			return query.Val(out).SecurityGroupRules, err
+			out, err := r.Call[wire.DescribeSecurityGroupRulesOutput](
+				&wire.DescribeSecurityGroupRulesInput{Filters: lookup.Only("group-id", ids)})
+			return out.SecurityGroupRules, err
 		})
 		if err != nil {
 			return err
@@ -169,17 +177,15 @@ func (n *network) planGroups(r *page.Request, d *deletion) error {
 			if named == nil || *named == *rule.GroupId || !inVPC[*rule.GroupId] || !inVPC[*named] {
 				continue
 			}
-			action, id := "ec2:RevokeSecurityGroupIngress", query.Val(rule.SecurityGroupRuleId)
-			if query.Val(rule.IsEgress) {
-				action = "ec2:RevokeSecurityGroupEgress"
-			}
-			d.steps = append(d.steps,
-				step{action, page.Params("GroupId", *rule.GroupId, "SecurityGroupRuleId.1", id), "deleted " + id})
+			id := query.Val(rule.SecurityGroupRuleId)
+			d.steps = append(d.steps, step{securitygroup.Revocation(*rule.GroupId, id, query.Val(rule.IsEgress)),
+				"deleted " + id})
 		}
 	}
 	for _, g := range groups.SecurityGroups {
 		name := query.Val(g.GroupName)
-		d.add("Security group", query.Val(g.GroupId), name, unless(name == "default", "ec2:DeleteSecurityGroup"), "GroupId")
+		d.add("Security group", query.Val(g.GroupId), name,
+			unless(name == "default", &wire.DeleteSecurityGroupInput{GroupId: g.GroupId}))
 	}
 	return nil
 }
@@ -193,16 +199,13 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := n.formPage("Delete the VPC "+n.link().Text+"?", "", nil)
+	c := ui.Confirmation{Verb: "Delete", What: "the VPC " + n.link().Text, Parent: n.link(), Permission: "ec2:DeleteVpc",
+		Lead: "This also deletes its flow logs, and:", Items: d.deleted, Body: d.blocking, Refused: d.blocking != nil,
+		Fields: []ui.Field{{Name: "plan", Type: ui.Hidden, Value: d.digest()}}}
 	if query.Val(n.IsDefault) {
-		p.Intro = "This is the default VPC. Without it, every launch must name a subnet."
+		c.Effect = "This is the default VPC. Without it, every launch must name a subnet."
 	}
-	p.Body = append(d.blocking, ui.Notice{Tone: ui.Bad, Title: "This also deletes its flow logs, and:", Items: d.deleted})
-	if d.blocking == nil {
-		p.Form = &ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteVpc",
-			Fields: []ui.Field{{Name: "plan", Type: ui.Hidden, Value: d.digest()}}}
-	}
-	return p, nil
+	return c.Page(), nil
 }
 
 func remove(r *page.Request) (page.Outcome, error) {

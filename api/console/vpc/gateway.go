@@ -15,8 +15,8 @@ import (
 
 // A kind is a kind of target of routes.
 type kind struct {
-	name      string
-	parameter string // of CreateRoute; "" if it cannot be chosen
+	name   string
+	member string // of CreateRouteInput; "" if it cannot be chosen
 }
 
 var (
@@ -65,9 +65,9 @@ func (n *network) readGateways(r *page.Request) {
 }
 
 func (n *network) readInternetGateway(r *page.Request) error {
-	out, err := page.Call[wire.DescribeInternetGatewaysOutput](r, "ec2:DescribeInternetGateways",
-		lookup.FiltersP("attachment.vpc-id", n.id))
-	for _, g := range query.Val(out).InternetGateways {
+	out, err := r.Call[wire.DescribeInternetGatewaysOutput](
+		&wire.DescribeInternetGatewaysInput{Filters: lookup.Filters("attachment.vpc-id", n.id)})
+	for _, g := range out.InternetGateways {
 		n.gateways = append(n.gateways, gateway{id: query.Val(g.InternetGatewayId), state: "attached", tags: g.Tags,
 			leadsTo: "The internet, in both directions"})
 	}
@@ -79,9 +79,8 @@ func (n *network) readEgressGateways(r *page.Request) error {
 		Name: "egress-only gateways", Table: "egress_gateway",
 		Key: func(x *wire.EgressOnlyInternetGateway) (id, order string) { return *x.EgressOnlyInternetGatewayId, "" },
 		List: func([]string) ([]wire.EgressOnlyInternetGateway, error) {
-			out, err := page.Call[wire.DescribeEgressOnlyInternetGatewaysOutput](r,
-				"ec2:DescribeEgressOnlyInternetGateways", nil)
-			return query.Val(out).EgressOnlyInternetGateways, err
+			out, err := r.Call[wire.DescribeEgressOnlyInternetGatewaysOutput](&wire.DescribeEgressOnlyInternetGatewaysInput{})
+			return out.EgressOnlyInternetGateways, err
 		}})
 	for _, g := range all { // it has no filter by VPC
 		if len(g.Attachments) > 0 && query.Val(g.Attachments[0].VpcId) == n.id {
@@ -93,8 +92,9 @@ func (n *network) readEgressGateways(r *page.Request) error {
 }
 
 func (n *network) readNATGateways(r *page.Request) error {
-	out, err := page.Call[wire.DescribeNatGatewaysOutput](r, "ec2:DescribeNatGateways", lookup.FiltersP("vpc-id", n.id))
-	for _, w := range query.Val(out).NatGateways {
+	out, err := r.Call[wire.DescribeNatGatewaysOutput](
+		&wire.DescribeNatGatewaysInput{Filter: lookup.Filters("vpc-id", n.id)})
+	for _, w := range out.NatGateways {
 		g := gateway{id: query.Val(w.NatGatewayId), state: query.Val(w.State), tags: w.Tags,
 			leadsTo: "Private networks, outbound only", location: []string{query.Val(w.SubnetId)}}
 		if len(w.NatGatewayAddresses) > 0 && w.NatGatewayAddresses[0].PublicIp != nil {
@@ -109,9 +109,9 @@ func (n *network) readNATGateways(r *page.Request) error {
 }
 
 func (n *network) readEndpoints(r *page.Request) error {
-	out, err := page.Call[wire.DescribeVpcEndpointsOutput](r, "ec2:DescribeVpcEndpoints",
-		lookup.FiltersP("vpc-id", n.id))
-	for _, e := range query.Val(out).VpcEndpoints {
+	out, err := r.Call[wire.DescribeVpcEndpointsOutput](
+		&wire.DescribeVpcEndpointsInput{Filters: lookup.Filters("vpc-id", n.id)})
+	for _, e := range out.VpcEndpoints {
 		n.gateways = append(n.gateways, gateway{id: query.Val(e.VpcEndpointId), state: query.Val(e.State), tags: e.Tags,
 			leadsTo: query.Val(e.ServiceName), location: e.SubnetIds, unrouted: query.Val(e.VpcEndpointType) != "Gateway"})
 	}
@@ -121,8 +121,8 @@ func (n *network) readEndpoints(r *page.Request) error {
 func (n *network) readPeerings(r *page.Request) error {
 	var all []wire.VpcPeeringConnection
 	for _, side := range []string{"requester", "accepter"} {
-		out, err := page.Call[wire.DescribeVpcPeeringConnectionsOutput](r, "ec2:DescribeVpcPeeringConnections",
-			lookup.FiltersP(side+"-vpc-info.vpc-id", n.id))
+		out, err := r.Call[wire.DescribeVpcPeeringConnectionsOutput](
+			&wire.DescribeVpcPeeringConnectionsInput{Filters: lookup.Filters(side+"-vpc-info.vpc-id", n.id)})
 		if err != nil {
 			return err
 		}

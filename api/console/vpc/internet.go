@@ -24,15 +24,15 @@ func addGatewayForm(r *page.Request) (*ui.Page, error) {
 
 // attachGateway gives a VPC a new internet gateway, and returns its ID.
 func attachGateway(r *page.Request, vpc string, done *progress) (string, error) {
-	out, err := page.Call[wire.CreateInternetGatewayOutput](r, "ec2:CreateInternetGateway", nil)
+	out, err := r.Call[wire.CreateInternetGatewayOutput](&wire.CreateInternetGatewayInput{})
 	if err != nil {
 		return "", err
 	}
 	id := query.Val(out.InternetGateway.InternetGatewayId)
-	err = r.Do("ec2:AttachInternetGateway", "InternetGatewayId", id, "VpcId", vpc)
+	err = r.Exec(&wire.AttachInternetGatewayInput{InternetGatewayId: &id, VpcId: &vpc})
 	if err == nil {
 		done.add("added the internet gateway " + id)
-	} else if r.Do("ec2:DeleteInternetGateway", "InternetGatewayId", id) != nil { // no page would show it
+	} else if r.Exec(&wire.DeleteInternetGatewayInput{InternetGatewayId: &id}) != nil { // no page would show it
 		done.add("created the internet gateway " + id + ", which is not attached")
 	}
 	return id, err
@@ -43,7 +43,7 @@ func addGateway(r *page.Request) (page.Outcome, error) {
 	vpc := r.PathValue("id")
 	id, err := attachGateway(r, vpc, &done)
 	if table := r.Value("RouteTableId"); err == nil && table != "" {
-		err = r.Do("ec2:CreateRoute", "RouteTableId", table, "DestinationCidrBlock", everywhere, "GatewayId", id)
+		err = r.Exec(&wire.CreateRouteInput{RouteTableId: &table, DestinationCidrBlock: new(everywhere), GatewayId: &id})
 	}
 	return done.outcome(ui.Resource(vpc).URL, "Added the internet gateway "+id+".", err)
 }
@@ -54,9 +54,9 @@ func deleteGatewayForm(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	id := r.PathValue("gateway")
-	p := n.formPage("Remove the internet gateway?",
-		"This detaches and deletes "+id+". All subnets become private. No instance may have a public IPv4 address.",
-		&ui.Form{Submit: "Remove", Danger: true, Permission: "ec2:DetachInternetGateway"})
+	p := ui.Confirmation{Verb: "Remove", What: "the internet gateway", Parent: n.link(),
+		Permission: "ec2:DetachInternetGateway", Effect: "This detaches and deletes " + id +
+			". All subnets become private. No instance may have a public IPv4 address."}.Page()
 	if tables := n.tablesTo(id); tables != nil {
 		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Items: tables,
 			Title: "The routes to it stay in these route tables, and drop their traffic until you delete them:"}}
@@ -67,8 +67,8 @@ func deleteGatewayForm(r *page.Request) (*ui.Page, error) {
 // gatewaySteps returns the calls that detach and delete an internet gateway.
 func gatewaySteps(vpc, id string) []step {
 	return []step{
-		{"ec2:DetachInternetGateway", page.Params("InternetGatewayId", id, "VpcId", vpc), "detached " + id},
-		{"ec2:DeleteInternetGateway", page.Params("InternetGatewayId", id), "deleted " + id},
+		{&wire.DetachInternetGatewayInput{InternetGatewayId: &id, VpcId: &vpc}, "detached " + id},
+		{&wire.DeleteInternetGatewayInput{InternetGatewayId: &id}, "deleted " + id},
 	}
 }
 

@@ -12,22 +12,21 @@ import (
 )
 
 const (
-	associateAction      = "ec2:CreateLocalGatewayRouteTableVpcAssociation"
-	disassociateAction   = "ec2:DeleteLocalGatewayRouteTableVpcAssociation"
-	associationParameter = "LocalGatewayRouteTableVpcAssociationId"
+	associateAction    = "ec2:CreateLocalGatewayRouteTableVpcAssociation"
+	disassociateAction = "ec2:DeleteLocalGatewayRouteTableVpcAssociation"
 )
 
 // readLocalGateways adds those that the VPC is associated with, and notes the account's others.
 func (n *network) readLocalGateways(r *page.Request) error {
-	tables, err := page.Call[wire.DescribeLocalGatewayRouteTablesOutput](r, "ec2:DescribeLocalGatewayRouteTables", nil)
+	tables, err := r.Call[wire.DescribeLocalGatewayRouteTablesOutput](&wire.DescribeLocalGatewayRouteTablesInput{})
 	if ui.Denied(err) { // few accounts have any, so policies that list actions seldom name this one
 		return nil
 	}
 	if err != nil || len(tables.LocalGatewayRouteTables) == 0 {
 		return err
 	}
-	out, err := page.Call[wire.DescribeLocalGatewayRouteTableVpcAssociationsOutput](r,
-		"ec2:DescribeLocalGatewayRouteTableVpcAssociations", lookup.FiltersP("vpc-id", n.id))
+	out, err := r.Call[wire.DescribeLocalGatewayRouteTableVpcAssociationsOutput](
+		&wire.DescribeLocalGatewayRouteTableVpcAssociationsInput{Filters: lookup.Filters("vpc-id", n.id)})
 	if err != nil {
 		return err
 	}
@@ -49,9 +48,8 @@ func (n *network) readLocalGateways(r *page.Request) error {
 
 // siteRanges returns where a local gateway leads, as far as the user may know.
 func siteRanges(r *page.Request, table string) (all []string) {
-	params := lookup.FiltersP("type", "static")
-	params.Set("LocalGatewayRouteTableId", table)
-	out, err := page.Call[wire.SearchLocalGatewayRoutesOutput](r, "ec2:SearchLocalGatewayRoutes", params)
+	out, err := r.Call[wire.SearchLocalGatewayRoutesOutput](
+		&wire.SearchLocalGatewayRoutesInput{LocalGatewayRouteTableId: &table, Filters: lookup.Filters("type", "static")})
 	if err != nil {
 		return []string{"A site network"}
 	}
@@ -75,7 +73,8 @@ func associateForm(r *page.Request) (*ui.Page, error) {
 func associate(r *page.Request) (page.Outcome, error) {
 	vpc := r.PathValue("id")
 	return page.Done(ui.Resource(vpc).URL, "Associated the local gateway. Now add a route to it."),
-		r.Do(associateAction, "LocalGatewayRouteTableId", r.Value("Table"), "VpcId", vpc)
+		r.Exec(&wire.CreateLocalGatewayRouteTableVpcAssociationInput{LocalGatewayRouteTableId: r.Optional("Table"),
+			VpcId: &vpc})
 }
 
 func disassociateForm(r *page.Request) (*ui.Page, error) {
@@ -85,9 +84,9 @@ func disassociateForm(r *page.Request) (*ui.Page, error) {
 	}
 	for _, g := range n.gateways {
 		if g.association == r.PathValue("association") {
-			return n.formPage("Disassociate the local gateway "+label(g.value())+"?",
-				"Connections with the site network end, and the routes to it become black holes.",
-				&ui.Form{Submit: "Disassociate", Danger: true, Permission: disassociateAction}), nil
+			return ui.Confirmation{Verb: "Disassociate", What: "the local gateway " + label(g.value()), Parent: n.link(),
+				Effect:     "Connections with the site network end, and the routes to it become black holes.",
+				Permission: disassociateAction}.Page(), nil
 		}
 	}
 	return nil, page.ErrNotFound
@@ -95,5 +94,9 @@ func disassociateForm(r *page.Request) (*ui.Page, error) {
 
 func disassociate(r *page.Request) (page.Outcome, error) {
 	return page.Done(ui.Resource(r.PathValue("id")).URL, "Disassociated the local gateway."),
-		r.Do(disassociateAction, associationParameter, r.PathValue("association"))
+		r.Exec(disassociation(r.PathValue("association")))
+}
+
+func disassociation(id string) any {
+	return &wire.DeleteLocalGatewayRouteTableVpcAssociationInput{LocalGatewayRouteTableVpcAssociationId: &id}
 }

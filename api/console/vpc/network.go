@@ -2,7 +2,6 @@ package vpc
 
 import (
 	"cmp"
-	"net/url"
 	"slices"
 
 	"eucad/api/console/lookup"
@@ -43,7 +42,7 @@ type table struct {
 }
 
 func load(r *page.Request, id string) (*network, error) {
-	out, err := page.Call[wire.DescribeVpcsOutput](r, "ec2:DescribeVpcs", url.Values{"VpcId.1": {id}})
+	out, err := r.Call[wire.DescribeVpcsOutput](&wire.DescribeVpcsInput{VpcIds: []string{id}})
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +58,8 @@ func (n *network) readParts(r *page.Request) {
 }
 
 func (n *network) readTables(r *page.Request) error {
-	out, err := page.Call[wire.DescribeRouteTablesOutput](r, "ec2:DescribeRouteTables", lookup.FiltersP("vpc-id", n.id))
+	out, err := r.Call[wire.DescribeRouteTablesOutput](
+		&wire.DescribeRouteTablesInput{Filters: lookup.Filters("vpc-id", n.id)})
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (t *table) order() string {
 }
 
 func (n *network) readSubnets(r *page.Request) error {
-	out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", lookup.FiltersP("vpc-id", n.id))
+	out, err := r.Call[wire.DescribeSubnetsOutput](&wire.DescribeSubnetsInput{Filters: lookup.Filters("vpc-id", n.id)})
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package vpc
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 func destinationOf(w *wire.Route) string {
@@ -24,8 +26,8 @@ func targetOf(w *wire.Route) string {
 
 func blackhole(w *wire.Route) bool { return query.Val(w.State) == "blackhole" }
 
-// destinationParameter returns the API's parameter for a destination.
-func destinationParameter(destination string) string {
+// destinationMember returns the member of the routes' inputs for a destination.
+func destinationMember(destination string) string {
 	switch {
 	case strings.HasPrefix(destination, "pl-"):
 		return "DestinationPrefixListId"
@@ -61,8 +63,8 @@ func createTableForm(r *page.Request) (*ui.Page, error) {
 }
 
 func newTable(r *page.Request, vpc, name string) (id string, err error) {
-	out, err := page.Call[wire.CreateRouteTableOutput](r, "ec2:CreateRouteTable",
-		tag.WithName(page.Params("VpcId", vpc, "ClientToken", r.ClientToken()), "route-table", name))
+	out, err := r.Call[wire.CreateRouteTableOutput](&wire.CreateRouteTableInput{VpcId: &vpc,
+		ClientToken: service.Optional(r.ClientToken()), TagSpecifications: tag.Named("route-table", name)})
 	if err != nil {
 		return "", err
 	}
@@ -89,9 +91,8 @@ func renameTable(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	params := page.Params("ResourceId.1", t.id, "Tag.1.Key", "Name")
-	params.Set("Tag.1.Value", textfield.Value(r, nameField.Name, tag.Name(t.Tags)))
-	_, err = r.Query("ec2:CreateTags", params)
+	err = r.Exec(&wire.CreateTagsInput{Resources: []string{t.id},
+		Tags: []wire.Tag{{Key: new("Name"), Value: new(textfield.Value(r, nameField.Name, tag.Name(t.Tags)))}}})
 	return page.Done(n.url, "Renamed the route table."), err
 }
 
@@ -100,8 +101,8 @@ func deleteTableForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := n.formPage("Delete the route table "+t.label()+"?", "Its routes are deleted too. Their targets stay.",
-		&ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteRouteTable"})
+	p := ui.Confirmation{Verb: "Delete", What: "the route table " + t.label(), Parent: n.link(),
+		Permission: "ec2:DeleteRouteTable", Effect: "Its routes are deleted too. Their targets stay."}.Page()
 	if users := n.users(t); users != nil {
 		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Title: "First choose another table for:", Items: users}}
 	}
@@ -111,7 +112,7 @@ func deleteTableForm(r *page.Request) (*ui.Page, error) {
 func deleteTable(r *page.Request) (page.Outcome, error) {
 	id := r.PathValue("table")
 	return page.Done(ui.Resource(r.PathValue("id")).URL, "Deleted the route table %s.", id),
-		r.Do("ec2:DeleteRouteTable", "RouteTableId", id)
+		r.Exec(&wire.DeleteRouteTableInput{RouteTableId: &id})
 }
 
 func addRouteForm(r *page.Request) (*ui.Page, error) {
@@ -137,7 +138,7 @@ const otherTarget = "other"
 func (n *network) targetFields(r *page.Request, current string) []ui.Field {
 	target := ui.Field{Name: "Target", Label: "Target", Type: ui.Select, Value: current}
 	for _, g := range n.gateways {
-		if k := kindOf(g.id); k.parameter != "" {
+		if k := kindOf(g.id); k.member != "" {
 			target.Options = append(target.Options, ui.Option{Value: g.id, Label: k.name + " " + label(g.value())})
 		}
 	}
@@ -159,22 +160,34 @@ func (n *network) targetFields(r *page.Request, current string) []ui.Field {
 	return []ui.Field{target}
 }
 
+// routeInput fills the input of an action on a route of the URL's table, and returns it. target may be "".
+func routeInput(r *page.Request, in any, destination, target string) any {
+	set := func(member, value string) {
+		reflect.ValueOf(in).Elem().FieldByName(member).Set(reflect.ValueOf(service.Optional(value)))
+	}
+	set("RouteTableId", r.PathValue("table"))
+	set(destinationMember(destination), destination)
+	if target != "" {
+		set(kindOf(target).member, target)
+	}
+	return in
+}
+
 // putRoute calls CreateRoute or ReplaceRoute with the target that targetFields has chosen.
-func putRoute(r *page.Request, action, destination, done string) (page.Outcome, error) {
+func putRoute(r *page.Request, in any, destination, done string) (page.Outcome, error) {
 	target := r.Value("Target")
 	if target == otherTarget {
 		target = r.Value("TargetId")
 	}
-	if kindOf(target).parameter == "" {
+	if kindOf(target).member == "" {
 		return page.Outcome{}, page.Invalid("TargetId", "Enter an ID that starts with i- or eni-.")
 	}
-	err := r.Do(action, "RouteTableId", r.PathValue("table"), destinationParameter(destination), destination,
-		kindOf(target).parameter, target)
+	err := r.Exec(routeInput(r, in, destination, target))
 	return page.Done(ui.Resource(r.PathValue("id")).URL, "%s the route to %s.", done, destination), err
 }
 
 func addRoute(r *page.Request) (page.Outcome, error) {
-	return putRoute(r, "ec2:CreateRoute", r.Value("Destination"), "Added")
+	return putRoute(r, &wire.CreateRouteInput{}, r.Value("Destination"), "Added")
 }
 
 func editRouteForm(r *page.Request) (*ui.Page, error) {
@@ -196,7 +209,7 @@ func editRouteForm(r *page.Request) (*ui.Page, error) {
 }
 
 func editRoute(r *page.Request) (page.Outcome, error) {
-	return putRoute(r, "ec2:ReplaceRoute", r.Value("destination"), "Saved")
+	return putRoute(r, &wire.ReplaceRouteInput{}, r.Value("destination"), "Saved")
 }
 
 func deleteRouteForm(r *page.Request) (*ui.Page, error) {
@@ -204,9 +217,9 @@ func deleteRouteForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := n.formPage("Delete the route to "+r.Value("destination")+"?",
-		"It is in the route table "+t.label()+". Its target is not deleted.",
-		&ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteRoute"})
+	p := ui.Confirmation{Verb: "Delete", What: "the route to " + r.Value("destination"), Parent: n.link(),
+		Permission: "ec2:DeleteRoute",
+		Effect:     "It is in the route table " + t.label() + ". Its target is not deleted."}.Page()
 	if users := n.users(t); users != nil {
 		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Title: "These subnets lose the route:", Items: users}}
 	}
@@ -215,6 +228,6 @@ func deleteRouteForm(r *page.Request) (*ui.Page, error) {
 
 func deleteRoute(r *page.Request) (page.Outcome, error) {
 	destination := r.Value("destination")
-	err := r.Do("ec2:DeleteRoute", "RouteTableId", r.PathValue("table"), destinationParameter(destination), destination)
+	err := r.Exec(routeInput(r, &wire.DeleteRouteInput{}, destination, ""))
 	return page.Done(ui.Resource(r.PathValue("id")).URL, "Deleted the route to %s.", destination), err
 }

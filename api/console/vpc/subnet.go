@@ -2,7 +2,6 @@ package vpc
 
 import (
 	"cmp"
-	"net/url"
 	"strconv"
 
 	"eucad/api/console/nic"
@@ -17,7 +16,7 @@ import (
 // loadSubnet returns the subnet that the URL names, and the parts of its VPC.
 func loadSubnet(r *page.Request) (*network, *subnet, error) {
 	id := r.PathValue("id")
-	out, err := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", url.Values{"SubnetId.1": {id}})
+	out, err := r.Call[wire.DescribeSubnetsOutput](&wire.DescribeSubnetsInput{SubnetIds: []string{id}})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -96,12 +95,13 @@ func chooseTable(r *page.Request) (page.Outcome, error) {
 	if n.tablesErr != nil {
 		return page.Outcome{}, n.tablesErr
 	}
-	table, name, value := r.Value("RouteTableId"), "SubnetId", s.id
-	if s.association != "" {
-		name, value = "AssociationId", s.association
+	table := r.Optional("RouteTableId")
+	if s.association == "" {
+		err = r.Exec(&wire.AssociateRouteTableInput{RouteTableId: table, SubnetId: &s.id})
+	} else {
+		err = r.Exec(&wire.ReplaceRouteTableAssociationInput{RouteTableId: table, AssociationId: &s.association})
 	}
-	return page.Done(s.link().URL, "The subnet now uses the route table %s.", table),
-		r.Do(s.tableAction(), "RouteTableId", table, name, value)
+	return page.Done(s.link().URL, "The subnet now uses the route table %s.", query.Val(table)), err
 }
 
 func publicIPField(on bool) ui.Field {
@@ -120,7 +120,8 @@ func publicIPForm(r *page.Request) (*ui.Page, error) {
 }
 
 func mapPublicIP(r *page.Request, subnet string, on bool) error {
-	return r.Do("ec2:ModifySubnetAttribute", "SubnetId", subnet, "MapPublicIpOnLaunch.Value", strconv.FormatBool(on))
+	return r.Exec(&wire.ModifySubnetAttributeInput{SubnetId: &subnet,
+		MapPublicIpOnLaunch: &wire.AttributeBooleanValue{Value: &on}})
 }
 
 func setPublicIP(r *page.Request) (page.Outcome, error) {
@@ -133,10 +134,10 @@ func deleteSubnetForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &ui.Page{Title: "Delete the subnet " + s.link().Text + "?", Parent: s.link(),
-		Intro: "Its flow logs and CIDR reservations are deleted too. Its route table stays.",
-		Form: &ui.Form{Submit: "Delete", Danger: true, Permission: "ec2:DeleteSubnet",
-			Fields: []ui.Field{{Name: "vpc", Type: ui.Hidden, Value: query.Val(s.VpcId)}}}}
+	p := ui.Confirmation{Verb: "Delete", What: "the subnet " + s.link().Text, Parent: s.link(),
+		Effect:     "Its flow logs and CIDR reservations are deleted too. Its route table stays.",
+		Permission: "ec2:DeleteSubnet", Fields: []ui.Field{{Name: "vpc", Type: ui.Hidden,
+			Value: query.Val(s.VpcId)}}}.Page()
 	if owners, err := nic.Owners(r, "subnet-id", s.id); err != nil {
 		p.Body = []ui.Component{ui.Failed(err)}
 	} else if len(owners) > 0 {
@@ -152,5 +153,5 @@ func inUse(owners []ui.Value) ui.Notice {
 func deleteSubnet(r *page.Request) (page.Outcome, error) {
 	id := r.PathValue("id")
 	return page.Done(cmp.Or(ui.Resource(r.Value("vpc")).URL, parent.URL), "Deleted the subnet %s.", id),
-		r.Do("ec2:DeleteSubnet", "SubnetId", id)
+		r.Exec(&wire.DeleteSubnetInput{SubnetId: &id})
 }

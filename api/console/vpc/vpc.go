@@ -73,8 +73,8 @@ func list(r *page.Request) (*ui.Page, error) {
 	t := ui.Table{Label: "VPCs", Columns: []string{"Name", "Address ranges", "Default"},
 		Empty: ui.Empty{Text: "No VPCs yet. Create one to give your instances a network.", Actions: []ui.Action{create}}}
 	read := func(rows *page.Rows) error {
-		out, err := page.Call[wire.DescribeVpcsOutput](r, "ec2:DescribeVpcs", lookup.OnlyP("vpc-id", rows.IDs))
-		for _, v := range query.Val(out).Vpcs {
+		out, err := r.Call[wire.DescribeVpcsOutput](&wire.DescribeVpcsInput{Filters: lookup.Only("vpc-id", rows.IDs)})
+		for _, v := range out.Vpcs {
 			id := query.Val(v.VpcId)
 			rows.Add(id, ui.Named(id, tag.Name(v.Tags)), monoList(blocks(&v)), ui.YesNo(query.Val(v.IsDefault)))
 		}
