@@ -13,6 +13,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
+	"eucad/store/cloud"
 )
 
 const (
@@ -94,4 +95,24 @@ func keyPage(name, private string, next page.Outcome) *ui.Page {
 		Body: []ui.Component{*next.Message,
 			ui.Notice{Tone: ui.Warning, Text: "Download the private key now. It is not stored and cannot be shown again."},
 			ui.Code{Label: "Private key", Text: private, Filename: name + ".pem"}}}
+}
+
+// repeated handles the failure to create a launch's key pair. If the user has reloaded the page with the private key,
+// the launch has already happened, and the outcome leads to it.
+func (s spec) repeated(r *page.Request, failure error) (page.Outcome, error) {
+	if cloud.FaultCode(failure) != "InvalidKeyPair.Duplicate" || r.ClientToken() == "" {
+		return page.Outcome{}, failure
+	}
+	launched, err := lookup.Instances(r,
+		wire.DescribeInstancesInput{Filters: lookup.Filters("client-token", r.ClientToken())})
+	if err != nil || len(launched) == 0 {
+		return page.Outcome{}, failure
+	}
+	next := parent.URL
+	if len(launched) == 1 {
+		next = linkTo(&launched[0]).URL
+	}
+	return page.Outcome{URL: next, Message: &ui.Notice{Tone: ui.Warning, Title: "This launch has already happened",
+		Text: "The private key of " + s.key + " cannot be shown again. If you have not saved it, terminate what you " +
+			"launched, and launch again with a new key pair."}}, nil
 }

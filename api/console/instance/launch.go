@@ -119,7 +119,7 @@ func (s spec) launch(r *page.Request) (o page.Outcome, err error) {
 	var privateKey string
 	if s.newKey {
 		if privateKey, err = createKey(r, s.key, keyTypeFor(r, s.image)); err != nil {
-			return o, err
+			return s.repeated(r, err)
 		}
 	}
 	if s.sshSources != nil {

@@ -42,7 +42,7 @@ func typeForm(r *page.Request) (*ui.Page, error) {
 		return p, nil
 	}
 	field, err := lookup.TypeField(r, query.Val(i.Architecture), query.Val(i.VirtualizationType))
-	field.Value = *i.InstanceType
+	lookup.Preset(&field, *i.InstanceType)
 	p.Form = &ui.Form{Submit: "Save", Permission: modify, Fields: []ui.Field{field}}
 	return p, err
 }

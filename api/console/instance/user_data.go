@@ -45,6 +45,7 @@ func userDataForm(r *page.Request) (*ui.Page, error) {
 	f := lookup.UserDataField
 	f.Help = "The instance can read it after its next start. Most images run user data only at the first boot."
 	if f.Value, err = userData(r, *i.InstanceId); !lookup.IsText(f.Value) {
+		f.Version = f.Value
 		f.Value, p.Intro = "", "The user data is binary, and cannot be edited here. Saving replaces it."
 	}
 	p.Form = &ui.Form{Submit: "Save", Permission: modify, Fields: []ui.Field{f}}

@@ -3,6 +3,7 @@ package integration
 import (
 	"net/http"
 	"path"
+	"strings"
 	"testing"
 
 	"eucad/api/console/consoletest"
@@ -27,8 +28,14 @@ func TestVolumes(t *testing.T) {
 	await(id, "<status>attached<")
 	s.Root.Query("ec2:DescribeVolumes", "VolumeId.1", id).OK(instance, "<size>8<")
 
-	second := path.Base(b.Get(attach).Lacks(id).Fill("Device", "/dev/sdf").Press("Attach").
-		Has("could not attach it", "already in use", "Not attached").URL)
+	b.Get(attach).Lacks(id).Fill("Name", "leftover").Fill("Device", "/dev/sdf").Press("Attach").
+		Refused("Device", "already in use").Fill("Device", "floppy").Press("Attach").Refused("Device", "not a valid")
+	if left := s.Root.Query("ec2:DescribeVolumes", "Filter.1.Name", "status", "Filter.1.Value.1", "available").
+		OK().Body; strings.Contains(left, "leftover") {
+		t.Errorf("a refused attachment has left its volume: %s", left)
+	}
+	second := s.Root.Query("ec2:CreateVolume", "AvailabilityZone", "test-1a", "Size", "8", "VolumeType", "gp3").
+		OK().Field("volumeId")
 	b.Get(attach).Fill("Volume", second).Changed().Lacks("Size in GiB").
 		Fill("Device", "floppy").Press("Attach").Refused("Device", "not a valid").
 		Fill("Device", "").Press("Attach").Has("as /dev/sdg")

@@ -66,7 +66,7 @@ func TestSubnetsAndRoutes(t *testing.T) {
 	b.Get(vpc+"/route-tables/"+table+"/delete").Press("Delete").Has("Deleted the route table").
 		Click("Remove").Has("drop their traffic").Press("Remove").Has("Blackhole", "10.0.0.0/24 Private").
 		Click("Add internet gateway").Fill("Add a route to 0.0.0.0/0 in", tableOf("tag:Name", "public")).Press("Add").
-		Has("Only partly done: added the internet gateway", "already exists", "No route").
+		Has("already exists").Fill("Add a route to 0.0.0.0/0 in", "No route table").Press("Add").Has("No route").
 		Click("Edit route").Press("Save").Has("Saved the route to 0.0.0.0/0.", "10.0.0.0/24 Public").Lacks("Blackhole")
 }
 
@@ -75,7 +75,8 @@ func TestPartialCreation(t *testing.T) {
 	s := consoletest.New(t)
 	b := s.Login(s.Root.AddUser("builder", allBut("ec2:AttachInternetGateway")))
 	b.Get("/vpcs/create").Fill("IPv4 range", "10.0.0.0/28").Press("Create").
-		Has("Only partly done: created the VPC", "created the subnet", "ec2:AttachInternetGateway", "10.0.0.0/28 Private")
+		Has("ec2:AttachInternetGateway").Lacks("could not be deleted")
+	b.Get("/vpcs").Lacks("10.0.0.0/28")
 	b.Get("/vpcs/create").Check("Add a public subnet and an internet gateway", false).Press("Create").
 		Has("Created the VPC", "No subnets yet", "This VPC has no gateways")
 }

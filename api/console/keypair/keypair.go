@@ -10,6 +10,7 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/store/cloud"
 )
 
 // Register adds the pages.
@@ -64,7 +65,8 @@ func detail(r *page.Request) (*ui.Page, error) {
 	d.Add("Fingerprint", ui.Mono(query.Val(k.KeyFingerprint)))
 	d.Add("Created", ui.Time(query.Val(k.CreateTime)))
 	return &ui.Page{Title: query.Val(k.KeyName), Parent: parent,
-		Actions: []ui.Action{r.Action("Delete", page.URL("/key-pairs/delete", "id", id), "ec2:DeleteKeyPair").As(ui.Danger)},
+		Actions: []ui.Action{r.Action("Delete", page.URL("/key-pairs/delete", "id", id),
+			"ec2:DeleteKeyPair").As(ui.Danger)},
 		Body: []ui.Component{
 			ui.Box("Details", d, ui.Code{Label: "Public key", Text: query.Val(k.PublicKey)}),
 			tag.Section(r, id, k.Tags),
@@ -86,6 +88,10 @@ func createForm(*page.Request) (*ui.Page, error) {
 func create(r *page.Request) (page.Outcome, error) {
 	name, format := r.Value("KeyName"), r.Value("KeyFormat")
 	out, err := r.Call[wire.CreateKeyPairOutput](r.Bind(&wire.CreateKeyPairInput{}, "KeyName", "KeyType", "KeyFormat"))
+	if cloud.FaultCode(err) == "InvalidKeyPair.Duplicate" { // as after a reload of the page with the private key
+		return page.Outcome{}, page.Invalid("KeyName", "The key pair %s already exists. Its private key cannot be shown "+
+			"again. If you have not saved it, delete the key pair and create another.", name)
+	}
 	if err != nil {
 		return page.Outcome{}, err
 	}

@@ -93,7 +93,7 @@ func (e *Editor) apply() error {
 		}
 		e.setName(name)
 	}
-	if err := cmp.Or(e.applyNetwork(), e.applyRoot()); err != nil {
+	if err := cmp.Or(e.applyNetwork(), e.applyRoot(), e.checkRoot()); err != nil {
 		return err
 	}
 	// An empty list would be sent.
@@ -171,4 +171,14 @@ func (e *Editor) applyRoot() error {
 			func(m mapping) bool { return query.Val(m.DeviceName) == query.Val(image.RootDeviceName) })
 	}
 	return nil
+}
+
+// checkRoot refuses a root volume that is smaller than the image, which EC2 would notice only at a launch.
+func (e *Editor) checkRoot() error {
+	e.image = findImage(e.r, query.Val(e.data.ImageId))
+	size := query.Val(query.Val(e.root()).Ebs).VolumeSize
+	if size == nil || *size >= lookup.RootSize(e.image) {
+		return nil
+	}
+	return page.Invalid("VolumeSize", "The image needs a root volume of at least %d GiB.", lookup.RootSize(e.image))
 }

@@ -25,7 +25,11 @@ func detail(r *page.Request) (*ui.Page, error) {
 	} else {
 		group := page.URL("/auto-scaling-groups/create", "template", *t.LaunchTemplateId, "version",
 			number(v.VersionNumber))
-		p.Actions = []ui.Action{button(r, "Edit", "/edit", v, "ec2:CreateLaunchTemplateVersion").As(ui.Primary),
+		edit := button(r, "Edit", "/edit", v, "ec2:CreateLaunchTemplateVersion")
+		if *v.VersionNumber == *t.LatestVersionNumber { // the form then builds on a version that others save meanwhile
+			edit.URL = linkTo(t).URL + "/edit"
+		}
+		p.Actions = []ui.Action{edit.As(ui.Primary),
 			button(r, "Launch instance", "/launch", v, "ec2:RunInstances"),
 			r.Action("Create Auto Scaling group", group, "autoscaling:CreateAutoScalingGroup")}
 		p.Body = settings(r, v)

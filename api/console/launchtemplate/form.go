@@ -64,7 +64,7 @@ func editForm(r *page.Request) (*ui.Page, error) {
 	p := &ui.Page{Title: "Edit " + *t.LaunchTemplateName, Parent: linkTo(t),
 		Intro: "This saves a new version, which starts as a copy of version " + number(e.source.VersionNumber) +
 			". Settings that the form does not show are kept. Running instances do not change.",
-		Form: &ui.Form{Submit: "Save version", Permission: "ec2:CreateLaunchTemplateVersion", Dynamic: true,
+		Form: &ui.Form{Submit: "Save version", Edit: true, Permission: "ec2:CreateLaunchTemplateVersion", Dynamic: true,
 			Fields: fields}}
 	lookup.MarkOwner(p, t.Tags)
 	return p, err

@@ -30,17 +30,22 @@ var (
 		Help: "A script or a cloud-init configuration for the first boot."}
 )
 
+// RootSize returns the smallest root volume, in GiB, that an image fits on.
+func RootSize(image *wire.Image) int64 {
+	for _, m := range image.BlockDeviceMappings {
+		if query.Val(m.DeviceName) == query.Val(image.RootDeviceName) && m.Ebs != nil {
+			return max(query.Val(m.Ebs.VolumeSize), 1)
+		}
+	}
+	return 1
+}
+
 // RootSizeFields returns the field for the size of an image's root volume, or none if a launch cannot choose it.
 func RootSizeFields(image *wire.Image) []ui.Field {
 	if query.Val(image.RootDeviceType) != "ebs" {
 		return nil
 	}
-	size := int64(1)
-	for _, m := range image.BlockDeviceMappings {
-		if query.Val(m.DeviceName) == query.Val(image.RootDeviceName) && m.Ebs != nil {
-			size = max(query.Val(m.Ebs.VolumeSize), 1)
-		}
-	}
+	size := RootSize(image)
 	return []ui.Field{{Name: "VolumeSize", Label: "Root volume size in GiB", Type: ui.Integer,
 		Placeholder: strconv.FormatInt(size, 10), Help: fmt.Sprintf("The image needs at least %d GiB.", size),
 		Causes: []string{"InvalidBlockDeviceMapping", "VolumeLimitExceeded", "Volume of"}}}

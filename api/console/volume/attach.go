@@ -194,11 +194,11 @@ func attach(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	outcome, err := attachWhenReady(r, id, i)
-	if err != nil {
+	if _, err := awaitCreation(r, id); err != nil { // it cannot be deleted yet
 		return page.Partly(ui.Resource(id).URL, "Created the volume "+id+", but could not attach it.", err), nil
 	}
-	return outcome, nil
+	r.OnFailure(ui.Resource(id), func() error { return r.Exec(&wire.DeleteVolumeInput{VolumeId: &id}) })
+	return attachWhenReady(r, id, i)
 }
 
 func attachWhenReady(r *page.Request, id string, i *wire.Instance) (page.Outcome, error) {

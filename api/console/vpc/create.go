@@ -36,59 +36,43 @@ func create(r *page.Request) (page.Outcome, error) {
 		return page.Outcome{}, err
 	}
 	id := query.Val(out.Vpc.VpcId)
-	done := progress{"created the VPC " + id}
+	r.OnFailure(ui.Resource(id), func() error { return r.Exec(&wire.DeleteVpcInput{VpcId: &id}) })
 	if r.Value("public-subnet") != "" {
-		err = addPublicSubnet(r, &network{Vpc: *out.Vpc, id: id}, &done)
+		err = addPublicSubnet(r, &network{Vpc: *out.Vpc, id: id})
 	}
-	return done.outcome(ui.Resource(id).URL, "Created the VPC "+id+".", err)
+	return page.Done(ui.Resource(id).URL, "Created the VPC %s.", id), err
 }
 
 // addPublicSubnet uses a table of its own, so that subnets that are added later are private.
-func addPublicSubnet(r *page.Request, n *network, done *progress) error {
-	subnet, err := newSubnet(r, &wire.CreateSubnetInput{VpcId: &n.id, CidrBlock: new(n.freeBlock())}, "public", done)
-	if err != nil {
-		return err
-	}
-	gateway, err := attachGateway(r, n.id, done)
-	if err != nil {
-		return err
-	}
+func addPublicSubnet(r *page.Request, n *network) error {
 	table, err := newTable(r, n.id, "public")
 	if err != nil {
 		return err
 	}
-	done.add("created the route table " + table)
-	err = r.Exec(&wire.CreateRouteInput{RouteTableId: &table, DestinationCidrBlock: new(everywhere), GatewayId: &gateway})
-	if err != nil {
+	r.OnFailure(ui.Mono(table), func() error { return r.Exec(&wire.DeleteRouteTableInput{RouteTableId: &table}) })
+	if _, err := attachGateway(r, n.id, table); err != nil {
 		return err
 	}
-	done.add("added a route to the gateway")
-	return configureSubnet(r, subnet, table, true, done)
+	_, err = newSubnet(r, &wire.CreateSubnetInput{VpcId: &n.id, CidrBlock: new(n.freeBlock()),
+		TagSpecifications: tag.Named("subnet", "public")}, table, true)
+	return err
 }
 
-func newSubnet(r *page.Request, in *wire.CreateSubnetInput, name string, done *progress) (id string, err error) {
-	in.AvailabilityZone, in.TagSpecifications = r.Optional("AvailabilityZone"), tag.Named("subnet", name)
-	out, err := r.Call[wire.CreateSubnetOutput](in)
+// newSubnet creates a subnet in the form's zone, and sets what CreateSubnet has no parameters for. table may be "".
+func newSubnet(r *page.Request, in *wire.CreateSubnetInput, table string, publicIP bool) (string, error) {
+	out, err := r.Call[wire.CreateSubnetOutput](r.Bind(in, "AvailabilityZone"))
 	if err != nil {
 		return "", err
 	}
-	id = query.Val(out.Subnet.SubnetId)
-	done.add("created the subnet " + id)
-	return id, nil
-}
-
-// configureSubnet sets what CreateSubnet has no parameters for. table may be "".
-func configureSubnet(r *page.Request, id, table string, publicIP bool, done *progress) error {
+	id := query.Val(out.Subnet.SubnetId)
+	r.OnFailure(ui.Resource(id), func() error { return r.Exec(&wire.DeleteSubnetInput{SubnetId: &id}) })
 	if table != "" {
-		if err := r.Exec(&wire.AssociateRouteTableInput{RouteTableId: &table, SubnetId: &id}); err != nil {
-			return err
-		}
-		done.add("chose the subnet's route table")
+		err = r.Exec(&wire.AssociateRouteTableInput{RouteTableId: &table, SubnetId: &id})
 	}
-	if !publicIP {
-		return nil
+	if err == nil && publicIP {
+		err = mapPublicIP(r, id, true)
 	}
-	return mapPublicIP(r, id, true)
+	return id, err
 }
 
 // freeBlock suggests a subnet's IPv4 range: the first free /24, or a smaller one so that more fit.
@@ -146,12 +130,9 @@ func createSubnetForm(r *page.Request) (*ui.Page, error) {
 }
 
 func createSubnet(r *page.Request) (page.Outcome, error) {
-	var done progress
 	vpc := r.PathValue("id")
-	in := r.Bind(&wire.CreateSubnetInput{VpcId: &vpc}, "CidrBlock", "Ipv6CidrBlock")
-	id, err := newSubnet(r, in, r.Value("Name"), &done)
-	if err == nil {
-		err = configureSubnet(r, id, r.Value("RouteTableId"), r.Value("MapPublicIpOnLaunch") != "", &done)
-	}
-	return done.outcome(ui.Resource(vpc).URL, "Created the subnet "+id+".", err)
+	in := &wire.CreateSubnetInput{VpcId: &vpc, TagSpecifications: tag.Named("subnet", r.Value("Name"))}
+	id, err := newSubnet(r, r.Bind(in, "CidrBlock", "Ipv6CidrBlock"), r.Value("RouteTableId"),
+		r.Checked("MapPublicIpOnLaunch"))
+	return page.Done(ui.Resource(vpc).URL, "Created the subnet %s.", id), err
 }

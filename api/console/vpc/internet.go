@@ -22,30 +22,30 @@ func addGatewayForm(r *page.Request) (*ui.Page, error) {
 		}}), nil
 }
 
-// attachGateway gives a VPC a new internet gateway, and returns its ID.
-func attachGateway(r *page.Request, vpc string, done *progress) (string, error) {
+// attachGateway gives a VPC a new internet gateway, and returns its ID. table gets a route to it, unless that is "".
+func attachGateway(r *page.Request, vpc, table string) (string, error) {
 	out, err := r.Call[wire.CreateInternetGatewayOutput](&wire.CreateInternetGatewayInput{})
 	if err != nil {
 		return "", err
 	}
 	id := query.Val(out.InternetGateway.InternetGatewayId)
-	err = r.Exec(&wire.AttachInternetGatewayInput{InternetGatewayId: &id, VpcId: &vpc})
-	if err == nil {
-		done.add("added the internet gateway " + id)
-	} else if r.Exec(&wire.DeleteInternetGatewayInput{InternetGatewayId: &id}) != nil { // no page would show it
-		done.add("created the internet gateway " + id + ", which is not attached")
+	r.OnFailure(ui.Mono(id), func() error { return r.Exec(&wire.DeleteInternetGatewayInput{InternetGatewayId: &id}) })
+	if err := r.Exec(&wire.AttachInternetGatewayInput{InternetGatewayId: &id, VpcId: &vpc}); err != nil {
+		return "", err
+	}
+	r.OnFailure(ui.Textf("The attachment of %s", id), func() error {
+		return r.Exec(&wire.DetachInternetGatewayInput{InternetGatewayId: &id, VpcId: &vpc})
+	})
+	if table != "" {
+		err = r.Exec(&wire.CreateRouteInput{RouteTableId: &table, DestinationCidrBlock: new(everywhere), GatewayId: &id})
 	}
 	return id, err
 }
 
 func addGateway(r *page.Request) (page.Outcome, error) {
-	var done progress
 	vpc := r.PathValue("id")
-	id, err := attachGateway(r, vpc, &done)
-	if table := r.Value("RouteTableId"); err == nil && table != "" {
-		err = r.Exec(&wire.CreateRouteInput{RouteTableId: &table, DestinationCidrBlock: new(everywhere), GatewayId: &id})
-	}
-	return done.outcome(ui.Resource(vpc).URL, "Added the internet gateway "+id+".", err)
+	id, err := attachGateway(r, vpc, r.Value("RouteTableId"))
+	return page.Done(ui.Resource(vpc).URL, "Added the internet gateway %s.", id), err
 }
 
 func deleteGatewayForm(r *page.Request) (*ui.Page, error) {

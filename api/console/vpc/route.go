@@ -187,7 +187,16 @@ func putRoute(r *page.Request, in any, destination, done string) (page.Outcome, 
 }
 
 func addRoute(r *page.Request) (page.Outcome, error) {
-	return putRoute(r, &wire.CreateRouteInput{}, r.Value("Destination"), "Added")
+	_, t, err := loadTable(r)
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	destination := r.Value("Destination")
+	// CreateRoute succeeds if the route exists with the same target.
+	if slices.ContainsFunc(t.Routes, func(w wire.Route) bool { return destinationOf(&w) == destination }) {
+		return page.Outcome{}, page.Invalid("Destination", "A route to %s already exists. Edit it instead.", destination)
+	}
+	return putRoute(r, &wire.CreateRouteInput{}, destination, "Added")
 }
 
 func editRouteForm(r *page.Request) (*ui.Page, error) {
