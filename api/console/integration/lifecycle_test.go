@@ -20,7 +20,8 @@ func TestLifecyclePolicies(t *testing.T) {
 	p := b.Get("/lifecycle-policies").Has("No lifecycle policies yet").Click("Create policy").
 		Fill("Description", "nightly").Check("All volumes of tagged instances", true).
 		Fill("Tag key", "backup").Fill("Snapshots to keep", "many").Press("Create").
-		Refused("Snapshots to keep", "DefaultRole was created").Lacks("Create the default role").
+		Refused("Snapshots to keep", "whole number").Fill("Snapshots to keep", "0").Press("Create").
+		Refused("Snapshots to keep", "1 to 1000").Has("Create the default role").
 		Fill("Snapshots to keep", "3").Press("Create").Has("Every 24 h", "The last 3")
 	s.AwaitAnswer("snap-", "ec2:DescribeSnapshots", "Filter.1.Name", "tag:aws:dlm:frozen", "Filter.1.Value.1", "true")
 	p.Click("Add tag").Fill("Key", "my team").Fill("Value", "blue").Press("Save").Has("my team blue", "snap-", "true")

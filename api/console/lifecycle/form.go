@@ -1,8 +1,6 @@
 package lifecycle
 
 import (
-	"strconv"
-
 	"eucad/api/console/iam/entity"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -36,12 +34,8 @@ func createForm(r *page.Request) (*ui.Page, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	number := func(field string) *int64 {
-		n, _ := strconv.ParseInt(r.Value(field), 10, 32) // the API refuses 0
-		return &n
-	}
-	schedule := wire.Schedule{CopyTags: new(true), CreateRule: &wire.CreateRule{Interval: number("Interval")},
-		RetainRule: &wire.RetainRule{Count: number("Count")}}
+	schedule := wire.Schedule{CopyTags: new(true), CreateRule: &wire.CreateRule{Interval: r.Int("Interval")},
+		RetainRule: &wire.RetainRule{Count: r.Int("Count")}}
 	if start := r.Value("Times"); start != "" {
 		schedule.CreateRule.Times = []string{start}
 	}

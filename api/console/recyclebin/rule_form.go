@@ -32,13 +32,8 @@ func readTags(text string, old []wire.ResourceTag) []wire.ResourceTag {
 	return all
 }
 
-func days(r *page.Request, field string) *int64 {
-	n, _ := strconv.ParseInt(r.Value(field), 10, 32) // the API refuses 0
-	return &n
-}
-
 func period(r *page.Request) *wire.RetentionPeriod {
-	return &wire.RetentionPeriod{RetentionPeriodUnit: new("DAYS"), RetentionPeriodValue: days(r, "RetentionPeriod")}
+	return &wire.RetentionPeriod{RetentionPeriodUnit: new("DAYS"), RetentionPeriodValue: r.Int("RetentionPeriod")}
 }
 
 func ruleFields(rule *wire.GetRuleOutput, days int64) []ui.Field {
@@ -98,7 +93,7 @@ func lockForm(r *page.Request) (*ui.Page, error) {
 }
 
 func lock(r *page.Request) (page.Outcome, error) {
-	id, delay := r.Value("id"), wire.UnlockDelay{UnlockDelayUnit: new("DAYS"), UnlockDelayValue: days(r, "UnlockDelay")}
+	id, delay := r.Value("id"), wire.UnlockDelay{UnlockDelayUnit: new("DAYS"), UnlockDelayValue: r.Int("UnlockDelay")}
 	return page.Done(RuleLink(id).URL, "Locked the rule."),
 		r.Exec(&wire.LockRuleInput{Identifier: &id, LockConfiguration: &wire.LockConfiguration{UnlockDelay: &delay}})
 }
