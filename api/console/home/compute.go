@@ -14,6 +14,7 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // instances needs only one filter, because the instance check also fails when the system check does.
@@ -33,11 +34,8 @@ func instances(r *page.Request) (found findings, _ error) {
 		names[*i.InstanceId] = tag.Name(i.Tags)
 	}
 	for _, s := range out.InstanceStatuses {
-		cause := "The guest does not respond."
-		if *s.SystemStatus.Status == "impaired" {
-			cause = "The instance's host is unreachable."
-		}
-		found.add(ui.Named(*s.InstanceId, names[*s.InstanceId]), ui.State("impaired"), cause)
+		causes := service.Convert(lookup.Impairments(&s), func(v *ui.Value) string { return v.Text })
+		found.add(ui.Named(*s.InstanceId, names[*s.InstanceId]), ui.State("impaired"), strings.Join(causes, " "))
 	}
 	return found, nil
 }

@@ -2,6 +2,7 @@ package image
 
 import (
 	"cmp"
+	"strings"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
@@ -84,6 +85,13 @@ func deregisterForm(r *page.Request) (*ui.Page, error) {
 	c := ui.Confirmation{Verb: "Deregister", What: cmp.Or(*m.Name, *m.ImageId), Parent: ui.Resource(*m.ImageId),
 		Permission: "ec2:DeregisterImage",
 		Effect:     "Nobody can launch it afterwards. Existing instances and their volumes are not affected."}
+	if strings.HasPrefix(query.Val(m.DeregistrationProtection), "enabled") {
+		c.Effect, c.Refused = "The image is protected from deregistration. Turn the protection off first.", true
+		c.Body = []ui.Component{ui.Code{Label: "With the AWS CLI",
+			Text: lookup.Command(r.Site, "disable-image-deregistration-protection", []string{"--image-id", *m.ImageId})}}
+		return c.Page(), nil
+	}
+	c.Body = []ui.Component{usersNotice(r, *m.ImageId)}
 	snapshots := ui.Notice{Tone: ui.Warning, Title: "Its snapshots are kept, unless you delete them too:"}
 	for _, b := range m.BlockDeviceMappings {
 		if b.Ebs != nil && b.Ebs.SnapshotId != nil {

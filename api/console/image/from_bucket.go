@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
@@ -71,10 +72,14 @@ func listTasks(r *page.Request) (*ui.Page, error) {
 			state = ui.Badge("Failed or cancelled", ui.Bad)
 		}
 		t.Add("", ui.Value{Text: "s3://" + *from.S3Bucket + "/" + *from.S3Key, Note: query.Val(task.Description)}, state,
-			ui.Resource(query.Val(task.ImageId)), ui.Text(query.Val(task.StatusMessage)), buttons)
+			ui.Mono(query.Val(task.ImageId)), ui.Text(query.Val(task.StatusMessage)), buttons)
+	}
+	t = r.List(t)
+	for _, row := range t.Rows {
+		row.Cells[2] = lookup.Link(r, row.Cells[2].Text)
 	}
 	return &ui.Page{Title: taskList.Text, Parent: parent, Live: true, Actions: []ui.Action{start.As(ui.Primary)},
-		Body: []ui.Component{r.List(t)}}, nil
+		Body: []ui.Component{t}}, nil
 }
 
 func cancelImport(r *page.Request) (page.Outcome, error) {

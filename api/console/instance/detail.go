@@ -99,11 +99,14 @@ func overview(r *page.Request, i *wire.Instance, image *wire.Image) ui.Section {
 	}
 	if id := tagValue(i, "aws:ec2launchtemplate:id"); id != "" {
 		template := lookup.VersionLink(id, tagValue(i, "aws:ec2launchtemplate:version"))
+		if _, err := lookup.TemplateVersion(r, id, template.Text); err != nil { // it may have been deleted
+			template.URL = ""
+		}
 		template.Text, template.Note = id, "Version "+template.Text
 		d.Add("Launch template", template)
 	}
 	if request := i.SpotInstanceRequestId; request != nil {
-		d.Add("Spot request", ui.Resource(*request))
+		d.Add("Spot request", lookup.Link(r, *request))
 	}
 	if stateOf(i) == cloud.Terminated {
 		return ui.Box("Details", d)

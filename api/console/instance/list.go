@@ -51,7 +51,7 @@ func (s Sources) list(r *page.Request) (*ui.Page, error) {
 // checks returns the status checks of rows. The call would add a third to the page's cost, so it is left out if all
 // of them would pass.
 func (s Sources) checks(r *page.Request, rows []*summary.Instance) lookup.Checks {
-	if !slices.ContainsFunc(rows, func(i *summary.Instance) bool { return i.HostLost }) &&
+	if !slices.ContainsFunc(rows, func(i *summary.Instance) bool { return i.Impaired }) &&
 		r.May("ec2:DescribeInstanceStatus") && s.VolumesHealthy(r.Context()) {
 		return lookup.Checks{}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
@@ -19,7 +20,7 @@ func output(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	id := *i.InstanceId
-	return &ui.Page{Title: title(i), Parent: parent, Status: ui.State(*i.State.Name), Tabs: ui.InstanceTabs(id),
+	return &ui.Page{Title: title(i), Parent: parent, Status: lookup.InstanceStates(r, *i)[0], Tabs: ui.InstanceTabs(id),
 		Actions: []ui.Action{r.Action("Refresh", ui.Resource(id).URL+"/output", "ec2:GetConsoleOutput")},
 		Body:    []ui.Component{consoleOutput(r, id)}}, nil
 }

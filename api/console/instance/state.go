@@ -42,8 +42,8 @@ func about(r *page.Request, c ui.Confirmation) (ui.Confirmation, []wire.Instance
 		return c, instances, err
 	}
 	t := ui.Table{Label: "Instances", Columns: []string{"Name", "State"}}
-	for _, i := range instances {
-		t.Add("", ui.Named(*i.InstanceId, tag.Name(i.Tags)), ui.State(*i.State.Name))
+	for n, state := range lookup.InstanceStates(r, instances...) {
+		t.Add("", ui.Named(*instances[n].InstanceId, tag.Name(instances[n].Tags)), state)
 	}
 	c.What, c.Parent, c.Body = "these instances", parent, []ui.Component{t}
 	return c, instances, err

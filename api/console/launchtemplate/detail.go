@@ -48,7 +48,7 @@ func settings(r *page.Request, v *wire.LaunchTemplateVersion) []ui.Component {
 	s := e.stored
 	var groups ui.Value
 	for _, id := range slices.Concat(*e.groups(), e.data.SecurityGroups) {
-		groups.Items = append(groups.Items, ui.Resource(id))
+		groups.Items = append(groups.Items, lookup.Link(r, id))
 	}
 	var d ui.Details
 	d.Add("Description", ui.Text(query.Val(v.VersionDescription)))
@@ -59,7 +59,7 @@ func settings(r *page.Request, v *wire.LaunchTemplateVersion) []ui.Component {
 	}
 	d.Add("Type", ui.Text(s["InstanceType"]))
 	d.Add("Key pair", ui.Text(s["KeyName"]))
-	d.Add("Subnet", ui.Resource(s["SubnetId"]))
+	d.Add("Subnet", lookup.Link(r, s["SubnetId"]))
 	d.Add("Security groups", groups)
 	d.Add("Instance profile", ui.Text(s["IamInstanceProfile"]))
 	d.Add("Template ID", ui.Mono(*v.LaunchTemplateId))

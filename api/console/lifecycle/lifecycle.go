@@ -14,8 +14,10 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/dlm/wire"
 	ec2 "eucad/api/ec2/wire"
+	iam "eucad/api/iam/wire"
 	"eucad/api/query"
 	"eucad/api/service/tags"
+	"eucad/store/cloud"
 )
 
 const root = "/lifecycle-policies"
@@ -95,7 +97,12 @@ func detail(r *page.Request) (*ui.Page, error) {
 	var d ui.Details
 	d.Add("ARN", ui.Mono(*p.PolicyArn))
 	d.Add("Makes", kind(p.PolicyDetails.PolicyType))
-	d.Add("Role", entity.Role.Named(entity.NameOf(*p.ExecutionRoleArn)).Link())
+	name := entity.NameOf(*p.ExecutionRoleArn)
+	role := entity.Role.Named(name).Link()
+	if r.May("iam:GetRole") && cloud.FaultCode(r.Exec(&iam.GetRoleInput{RoleName: &name})) == cloud.NoSuchEntity {
+		role = ui.Value{Text: name, Note: "It has been deleted, so the policy cannot run."}
+	}
+	d.Add("Role", role)
 	for _, t := range p.PolicyDetails.TargetTags {
 		d.Add("Target "+strings.ToLower(p.PolicyDetails.ResourceTypes[0])+"s", ui.Mono(*t.Key+"="+*t.Value))
 	}
@@ -131,19 +138,26 @@ func snapshots(r *page.Request, policy string) ui.Component {
 	read := func(rows *page.Rows) error {
 		snapshots, err := lookup.Snapshots(r, ec2.DescribeSnapshotsInput{Filters: lookup.Only("snapshot-id", rows.IDs,
 			"tag:aws:dlm:lifecycle-policy-id", policy)})
+		volumes := lookup.SourceVolumes(r, snapshots)
 		for _, s := range snapshots {
+			volume := ui.Mono(*s.VolumeId)
+			if volumes[*s.VolumeId] != nil {
+				volume = ui.Resource(*s.VolumeId)
+			}
 			var frozen string
 			for _, tag := range s.Tags {
 				if *tag.Key == "aws:dlm:frozen" {
 					frozen = *tag.Value
 				}
 			}
-			rows.Add(*s.SnapshotId, ui.Resource(*s.SnapshotId), ui.Resource(*s.VolumeId), ui.State(*s.State),
+			rows.Add(*s.SnapshotId, ui.Resource(*s.SnapshotId), volume, ui.State(*s.State),
 				ui.Time(*s.StartTime), ui.Text(frozen))
+			rows.Uses(*s.VolumeId)
 		}
 		return err
 	}
-	t, _, err := r.Paged(t, page.Listing{Read: read, Filters: []string{"State"}, Watch: cache.Watch{Rows: "snapshot"}})
+	t, _, err := r.Paged(t, page.Listing{Read: read, Filters: []string{"State"},
+		Watch: cache.Watch{Rows: "snapshot", Uses: []string{"volume"}}})
 	if err != nil {
 		return ui.Failed(err)
 	}

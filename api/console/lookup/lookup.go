@@ -86,8 +86,8 @@ func Instance(r *page.Request, id string) (*wire.Instance, error) {
 	return &instances[0], nil
 }
 
-// Link returns the ID of a volume, a snapshot, an image or an instance. It is a link only if the user can
-// see that resource, because references outlive their targets.
+// Link returns the ID of an EC2 resource. It is a link only if the user can see that resource, because references
+// outlive their targets.
 func Link(r *page.Request, id string) ui.Value {
 	var err error
 	switch prefix, _, _ := strings.Cut(id, "-"); prefix {
@@ -102,6 +102,12 @@ func Link(r *page.Request, id string) ui.Value {
 		}
 	case "i":
 		_, err = Instance(r, id)
+	case "sg":
+		err = r.Exec(&wire.DescribeSecurityGroupsInput{GroupIds: []string{id}})
+	case "subnet":
+		err = r.Exec(&wire.DescribeSubnetsInput{SubnetIds: []string{id}})
+	case "sir":
+		err = r.Exec(&wire.DescribeSpotInstanceRequestsInput{SpotInstanceRequestIds: []string{id}})
 	}
 	if err != nil {
 		return ui.Mono(id)

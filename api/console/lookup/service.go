@@ -1,6 +1,8 @@
 package lookup
 
 import (
+	"slices"
+
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -19,14 +21,20 @@ func ServiceLink(stack string) ui.Value {
 // MarkOwner is owner.Add for a group or a launch template. Those of a web service are meant to be changed outside
 // their stack, so they get no warning.
 func MarkOwner(p *ui.Page, tags []wire.Tag) {
-	o := owner.FromTags(tags)
-	for _, t := range tags {
-		if query.Val(t.Key) == ServiceTag && o.Stack != "" {
-			link := ServiceLink(o.Stack)
-			p.Body = append([]ui.Component{ui.Notice{Tone: ui.Neutral, Title: "Part of the web service " + link.Text,
-				Actions: []ui.Action{{Label: "Open the web service", URL: link.URL}}}}, p.Body...)
-			return
-		}
+	stack := ServiceOf(tags)
+	if stack == "" {
+		owner.Add(p, owner.FromTags(tags))
+		return
 	}
-	owner.Add(p, o)
+	link := ServiceLink(stack)
+	p.Body = append([]ui.Component{ui.Notice{Tone: ui.Neutral, Title: "Part of the web service " + link.Text,
+		Actions: []ui.Action{{Label: "Open the web service", URL: link.URL}}}}, p.Body...)
+}
+
+// ServiceOf returns the ID of the web service's stack that a resource belongs to, or "".
+func ServiceOf(tags []wire.Tag) string {
+	if !slices.ContainsFunc(tags, func(t wire.Tag) bool { return query.Val(t.Key) == ServiceTag }) {
+		return ""
+	}
+	return owner.FromTags(tags).Stack
 }

@@ -1,10 +1,14 @@
 package lookup
 
 import (
+	"time"
+
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
+	"eucad/store/cloud"
 )
 
 // Checks are the results of the status checks of some instances or volumes.
@@ -26,21 +30,44 @@ func InstanceChecks(r *page.Request, ids ...string) Checks {
 	out, err := r.Call[wire.DescribeInstanceStatusOutput](&wire.DescribeInstanceStatusInput{InstanceIds: ids})
 	all := Checks{map[string]check{}, err}
 	for _, s := range out.InstanceStatuses {
-		c := check{status: *s.SystemStatus.Status}
-		if c.status == "impaired" {
-			c.reasons = append(c.reasons, reason("The instance's host is unreachable.",
-				ui.Time(query.Val(s.SystemStatus.Details[0].ImpairedSince))))
-		} else if guest := s.InstanceStatus; *guest.Status == "impaired" {
-			c.status, c.reasons = "impaired", append(c.reasons, reason("The guest does not respond.",
-				ui.Time(query.Val(guest.Details[0].ImpairedSince))))
-		}
-		if ebs := s.AttachedEbsStatus; *ebs.Status == "impaired" {
-			c.status, c.reasons = "impaired", append(c.reasons, reason("An attached volume cannot complete I/O.",
-				ui.Time(query.Val(ebs.Details[0].ImpairedSince))))
+		c := check{status: *s.SystemStatus.Status, reasons: Impairments(&s)}
+		if c.reasons != nil {
+			c.status = "impaired"
 		}
 		all.byID[*s.InstanceId] = c
 	}
 	return all
+}
+
+// Impairments returns why an instance fails its status checks, or nil.
+func Impairments(s *wire.InstanceStatus) (reasons []ui.Value) {
+	add := func(text string, since *time.Time) {
+		reasons = append(reasons, reason(text, ui.Time(query.Val(since))))
+	}
+	if host, guest := s.SystemStatus, s.InstanceStatus; *host.Status == "impaired" {
+		add("The instance's host is unreachable.", host.Details[0].ImpairedSince)
+	} else if *guest.Status == "impaired" {
+		add("The guest does not respond.", guest.Details[0].ImpairedSince)
+	}
+	if ebs := s.AttachedEbsStatus; *ebs.Status == "impaired" {
+		add("An attached volume cannot complete I/O.", ebs.Details[0].ImpairedSince)
+	}
+	return reasons
+}
+
+// InstanceStates returns the badges of at most page.PageSize instances, as their own pages show them.
+func InstanceStates(r *page.Request, instances ...wire.Instance) []ui.Value {
+	var running []string
+	for _, i := range instances {
+		if *i.State.Name == string(cloud.Running) {
+			running = append(running, *i.InstanceId)
+		}
+	}
+	checks := InstanceChecks(r, running...)
+	return service.Convert(instances, func(i *wire.Instance) ui.Value {
+		return checks.State(*i.InstanceId,
+			*i.State.Name)
+	})
 }
 
 // VolumeChecks calls DescribeVolumeStatus.

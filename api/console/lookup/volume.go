@@ -6,6 +6,7 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // NoVolume is EC2's volume ID for a snapshot that was imported or copied.
@@ -28,6 +29,19 @@ func SourceVolume(r *page.Request, s *wire.Snapshot) *wire.Volume {
 		return nil
 	}
 	return &volumes[0]
+}
+
+// SourceVolumes is SourceVolume for many snapshots. It returns the volumes by their IDs.
+func SourceVolumes(r *page.Request, snapshots []wire.Snapshot) map[string]*wire.Volume {
+	ids := service.Convert(snapshots, func(s *wire.Snapshot) string { return *s.VolumeId })
+	volumes, _ := Among(ids, func(ids []string) ([]wire.Volume, error) { // or the list has only their IDs
+		return Volumes(r, wire.DescribeVolumesInput{Filters: Only("volume-id", ids)})
+	})
+	byID := map[string]*wire.Volume{}
+	for i, v := range volumes {
+		byID[*v.VolumeId] = &volumes[i]
+	}
+	return byID
 }
 
 // Names are the names of instances, by ID.

@@ -146,8 +146,10 @@ func instances(r *page.Request, c *wire.CapacityReservation) ui.Section {
 	if *c.State == "active" && query.Val(c.InstanceMatchCriteria) == "open" {
 		t.Empty.Text += " Launch a " + *c.InstanceType + " instance in " + *c.AvailabilityZone + "."
 	}
-	for _, i := range found {
-		t.Add("", ui.Named(*i.InstanceId, tag.Name(i.Tags)), ui.State(*i.State.Name))
+	for some := range slices.Chunk(found, page.PageSize) {
+		for n, state := range lookup.InstanceStates(r, some...) {
+			t.Add("", ui.Named(*some[n].InstanceId, tag.Name(some[n].Tags)), state)
+		}
 	}
 	return ui.Box("Instances", t)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 )
@@ -71,7 +72,7 @@ func (s pages) list(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	if jobs := s.Jobs(ctx); len(jobs) > 0 {
-		p.Body = append(p.Body, jobSection(jobs))
+		p.Body = append(p.Body, jobSection(r, jobs))
 	}
 	all, err := s.Backups(ctx)
 	if err != nil {
@@ -87,14 +88,14 @@ func (s pages) list(r *page.Request) (*ui.Page, error) {
 
 func spell(backup time.Time) string { return backup.UTC().Format("2006-01-02 15:04:05 UTC") }
 
-func jobSection(jobs []Job) ui.Section {
+func jobSection(r *page.Request, jobs []Job) ui.Section {
 	t := ui.Table{Label: "Restores", Columns: []string{"Resource", "Backup", "Started", "State", "Result"}}
 	for _, j := range jobs {
 		state, result := "pending", ui.Text("")
 		if j.Failure != "" {
 			state, result = "failed", ui.Text(j.Failure)
 		} else if j.Ended {
-			state, result = "completed", ui.Resource(j.Result)
+			state, result = "completed", lookup.Link(r, j.Result)
 		}
 		t.Add("", ui.Mono(j.ID), ui.Text(spell(j.Backup)), ui.Time(j.Started), ui.State(state), result)
 	}

@@ -97,17 +97,12 @@ func list(r *page.Request) (*ui.Page, error) {
 func readRows(r *page.Request, rows *page.Rows) error {
 	snapshots, err := lookup.Snapshots(r,
 		wire.DescribeSnapshotsInput{Filters: lookup.Only("snapshot-id", rows.IDs), OwnerIds: []string{"self"}})
-	var sources []string
-	for _, s := range snapshots {
-		sources = append(sources, *s.VolumeId)
+	byID := lookup.SourceVolumes(r, snapshots)
+	var instances []string
+	for _, v := range byID {
+		instances = append(instances, lookup.AttachedTo(*v)...)
 	}
-	volumes, _ := lookup.Among(sources, func(ids []string) ([]wire.Volume, error) { // or the list has only their IDs
-		return lookup.Volumes(r, wire.DescribeVolumesInput{Filters: lookup.Only("volume-id", ids)})
-	})
-	byID, names := map[string]*wire.Volume{}, lookup.InstanceNames(r, lookup.AttachedTo(volumes...)...)
-	for i, v := range volumes {
-		byID[*v.VolumeId] = &volumes[i]
-	}
+	names := lookup.InstanceNames(r, instances...)
 	for _, s := range snapshots {
 		state, v := ui.State(*s.State), byID[*s.VolumeId]
 		if *s.State == "pending" {

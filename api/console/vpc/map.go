@@ -85,6 +85,7 @@ func (n *network) target(r *page.Request, t *table, w *wire.Route) resourcemap.C
 	switch {
 	case blackhole(w):
 		leadsTo, c.Tone = "Blackhole: the target is gone or not active, so this traffic is dropped", ui.Bad
+		c.Link.URL = ""
 	case id == "local":
 		c.Kind, c.Link, leadsTo, c.Tone = "Local", ui.Value{}, "All subnets of this VPC", ui.Neutral
 	case g != nil && g.fault != "":

@@ -51,7 +51,7 @@ func (s *Server) newItem(i cloud.Instance, nics []network.NIC, tags []cloud.Tag,
 		it.privateName = nics[0].PrivateName // one copy is enough
 	}
 	it.summary = summary.Of(&w)
-	it.summary.HostLost = i.Impaired
+	it.summary.Impaired = i.Impaired || i.Unresponsive()
 	if encode {
 		it.encoded = &encodedItem{w.AppendXML(make([]byte, 0, 4096)), it.tagMap()}
 	}

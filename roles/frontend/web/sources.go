@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -44,16 +45,25 @@ func (w *Console) volumesHealthy(ctx context.Context) bool {
 	return err == nil && !impaired
 }
 
-func (w *Console) sshUser(ctx context.Context, imageID string) string {
-	var m cloud.Image
-	err := w.DB.Read(ctx, func(rx store.Rx) (err error) {
-		m, _, err = ec2.Images.Find(ctx, rx, imageID)
-		return err
+// maxImageAncestors bounds the search for the image that another was made from.
+const maxImageAncestors = 20
+
+// sshUser returns the user of an image, or else that of the nearest image that it was made or copied from.
+func (w *Console) sshUser(ctx context.Context, imageID string) (user string) {
+	err := w.DB.Read(ctx, func(rx store.Rx) error {
+		for id, n := imageID, 0; id != "" && user == "" && n <= maxImageAncestors; n++ {
+			m, _, err := ec2.Images.Find(ctx, rx, id)
+			if err != nil {
+				return err
+			}
+			id, user = m.SourceImageID, cmp.Or(m.SSHUser, catalog.GuessUser(m.Name))
+		}
+		return nil
 	})
-	if err != nil || m.SSHUser != "" {
-		return m.SSHUser
+	if err != nil {
+		return ""
 	}
-	return catalog.GuessUser(m.Name)
+	return user
 }
 
 // launchTimeline returns the latest launch or start of an instance. It passes on no step's text, because that can

@@ -35,8 +35,8 @@ type Instance struct {
 	Launched            time.Time
 	Spot, Hibernated    bool
 
-	// HostLost is no part of the answer. It only says that a call of DescribeInstanceStatus is worth its cost.
-	HostLost bool
+	// Impaired is no part of the answer. It only says that a call of DescribeInstanceStatus is worth its cost.
+	Impaired bool
 }
 
 // Of returns the summary of an instance.
