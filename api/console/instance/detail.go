@@ -111,12 +111,8 @@ func overview(r *page.Request, i *wire.Instance, image *wire.Image) ui.Section {
 	if stateOf(i) == cloud.Terminated {
 		return ui.Box("Details", d)
 	}
-	on, err := isProtected(r, id)
-	protection := ui.YesNo(on)
-	if err != nil {
-		protection = ui.Text(ui.Failed(err).Title)
-	}
-	d.Add("Termination protection", protection)
+	d.Add("Termination protection", fromTermination.value(r, id))
+	d.Add("Stop protection", fromStop.value(r, id))
 	base := ui.Resource(id).URL
 	return ui.Section{Title: "Details", Body: []ui.Component{d}, Actions: []ui.Action{
 		r.Action("Change type", base+"/type", modify), r.Action("Change protection", base+"/protection", modify),
@@ -227,7 +223,7 @@ func volumes(r *page.Request, i *wire.Instance) ui.Section {
 		}
 	}
 	checks := lookup.VolumeChecks(r, ids...)
-	t := ui.Table{Label: "Volumes", Columns: []string{"Volume", "State", "Device", "Size", "Type", "On termination"},
+	t := ui.Table{Label: "Volumes", Columns: []string{"Volume", "State", "Device", "Size", "Type", "On termination", ""},
 		Empty: ui.Empty{Text: "No volumes. Attach one for data that should outlast the instance."}}
 	for _, m := range i.BlockDeviceMappings {
 		v, size, device, fate := described[*m.Ebs.VolumeId], ui.Value{}, ui.Mono(*m.DeviceName), "Kept"
@@ -241,7 +237,8 @@ func volumes(r *page.Request, i *wire.Instance) ui.Section {
 			fate = "Deleted"
 		}
 		t.Add("", ui.Named(*m.Ebs.VolumeId, tag.Name(v.Tags)), checks.State(*m.Ebs.VolumeId, query.Val(v.State)),
-			device, size, ui.Text(query.Val(v.VolumeType)), ui.Text(fate))
+			device, size, ui.Text(query.Val(v.VolumeType)), ui.Text(fate),
+			ui.Buttons(lookup.FateAction(r, *m.Ebs.VolumeId, *i.InstanceId)))
 	}
 	s := ui.Section{Title: "Volumes", Body: []ui.Component{t, failure, lastRollback(r, *i.InstanceId)}}
 	s.Actions = []ui.Action{

@@ -19,9 +19,10 @@ func hibernateAction(r *page.Request, id string) ui.Action {
 }
 
 func hibernateForm(r *page.Request) (*ui.Page, error) {
-	c, _, err := about(r, ui.Confirmation{Verb: "Hibernate", Permission: "ec2:StopInstances",
+	c, instances, err := about(r, ui.Confirmation{Verb: "Hibernate", Permission: "ec2:StopInstances",
 		Effect: "The memory is saved, and programs continue at the next start. It is discarded if you attach, detach or " +
 			"resize a volume meanwhile. A public address is released unless it is an Elastic IP."})
+	fromStop.warn(r, &c, instances)
 	return c.Page(), err
 }
 

@@ -48,8 +48,9 @@ func launchForm(r *page.Request) (*ui.Page, error) {
 		{Name: "Count", Label: "Number of instances", Type: ui.Integer, Value: "1", Required: true,
 			Causes: []string{"minCount", "maxCount", "ResourceCountExceeded", "InstanceLimitExceeded"}},
 	}
-	fields = append(slices.Concat(fields, lookup.RootSizeFields(&image), key, sshFields(r)), passwordField(r), subnet,
-		groups, lookup.PublicIPField, profile, lookup.SpotField, lookup.HibernationField, lookup.UserDataField)
+	fields = append(slices.Concat(fields, lookup.RootSizeFields(&image), volumeFields(r), key, sshFields(r)),
+		passwordField(r), subnet, groups, lookup.PublicIPField, profile, lookup.SpotField, lookup.HibernationField,
+		lookup.UserDataField)
 	if r.May(createTemplate) {
 		fields = append(fields, templateField)
 	}
@@ -57,12 +58,12 @@ func launchForm(r *page.Request) (*ui.Page, error) {
 		like.prefill(&fields[n])
 	}
 	p.Form = &ui.Form{Fields: fields, Submit: "Launch", Permission: "ec2:RunInstances", Dynamic: true}
-	p.Form.Warning, p.Form.After = preview(r, fields, query.Val(image.RootDeviceName))
+	p.Form.Warning, p.Form.After = preview(r, fields, &image)
 	return p, nil
 }
 
 // preview returns the warning and the command for what the fields show.
-func preview(r *page.Request, fields []ui.Field, rootDevice string) (ui.Component, []ui.Component) {
+func preview(r *page.Request, fields []ui.Field, image *wire.Image) (ui.Component, []ui.Component) {
 	values := map[string]string{}
 	var groups []string
 	for _, f := range fields {
@@ -78,7 +79,8 @@ func preview(r *page.Request, fields []ui.Field, rootDevice string) (ui.Componen
 	if err != nil {
 		return nil, []ui.Component{ui.Notice{Tone: ui.Warning, Text: ui.Failed(err).Text}}
 	}
-	s.groups, s.rootDevice = groups, rootDevice
+	s.groups = groups
+	s.useImage(image)
 	shown := []ui.Component{ui.Code{Label: "The same with the AWS CLI", Text: s.command(r.Site)}}
 	if values[passwordName] != "" {
 		shown = append(shown, ui.Paragraph("The command does not set the serial console password."))
@@ -98,12 +100,12 @@ func launch(r *page.Request) (page.Outcome, error) {
 		return page.Outcome{}, err
 	}
 	s.groups = lookup.PostedGroups(r)
-	if s.rootSize > 0 {
+	if s.rootSize > 0 || s.volumes != nil {
 		images, err := lookup.Images(r, wire.DescribeImagesInput{ImageIds: []string{s.image}})
 		if err != nil {
 			return page.Outcome{}, err
 		}
-		s.rootDevice = query.Val(query.Val(lookup.FindImage(images, s.image)).RootDeviceName)
+		s.useImage(new(query.Val(lookup.FindImage(images, s.image))))
 	}
 	s.templateData = s.userData
 	if password := r.PostForm.Get(passwordName); password != "" {

@@ -1,8 +1,6 @@
 package instance
 
 import (
-	"strconv"
-
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -100,40 +98,4 @@ func changeGroups(r *page.Request) (page.Outcome, error) {
 		err = r.Exec(&wire.ModifyInstanceAttributeInput{InstanceId: i.InstanceId, Groups: groups})
 	}
 	return page.Done(linkTo(i).URL, "Changed the security groups."), err
-}
-
-func isProtected(r *page.Request, id string) (bool, error) {
-	out, err := r.Call[wire.DescribeInstanceAttributeOutput](
-		&wire.DescribeInstanceAttributeInput{InstanceId: &id, Attribute: new("disableApiTermination")})
-	if err != nil {
-		return false, err
-	}
-	return query.Val(query.Val(out.DisableApiTermination).Value), nil
-}
-
-func protectionForm(r *page.Request) (*ui.Page, error) {
-	i, err := fromPath(r)
-	if err != nil {
-		return nil, err
-	}
-	p := &ui.Page{Title: "Termination protection", Parent: linkTo(i)}
-	on, err := isProtected(r, *i.InstanceId)
-	if err != nil { // saving an unchecked box would turn the protection off
-		p.Body = []ui.Component{ui.Failed(err)}
-		return p, nil
-	}
-	p.Form = &ui.Form{Submit: "Save", Permission: modify, Fields: []ui.Field{
-		{Name: "DisableApiTermination", Label: "Protect from termination", Type: ui.Checkbox, Value: strconv.FormatBool(on),
-			Help: "Requests to terminate the instance fail until you turn this off."}}}
-	return p, nil
-}
-
-func changeProtection(r *page.Request) (page.Outcome, error) {
-	id, on, word := r.PathValue("id"), r.Value("DisableApiTermination") == "true", "off"
-	if on {
-		word = "on"
-	}
-	err := r.Exec(&wire.ModifyInstanceAttributeInput{InstanceId: &id,
-		DisableApiTermination: &wire.AttributeBooleanValue{Value: &on}})
-	return page.Done(ui.Resource(id).URL, "Turned termination protection %s.", word), err
 }

@@ -25,6 +25,9 @@ type spec struct {
 	spot       bool
 	hibernates bool
 
+	volumes      []dataVolume
+	imageDevices []string // which the volumes must not replace
+
 	// What is created before the launch:
 	newKey     bool
 	sshSources []netip.Prefix
@@ -33,7 +36,7 @@ type spec struct {
 	templateData string // its user data, which has no password
 }
 
-// readSpec reads the launch form, except for its groups. The caller also sets rootDevice.
+// readSpec reads the launch form, except for its groups. The caller also calls useImage.
 func readSpec(value func(field string) string) (s spec, err error) {
 	trimmed := func(field string) string { return strings.TrimSpace(value(field)) }
 	s = spec{name: trimmed("Name"), image: trimmed("ImageId"), kind: trimmed("InstanceType"), key: value("KeyName"),
@@ -47,6 +50,9 @@ func readSpec(value func(field string) string) (s spec, err error) {
 		if s.rootSize, err = strconv.Atoi(size); err != nil || s.rootSize < 1 {
 			return s, page.Invalid("VolumeSize", "The root volume's size must be a whole number, 1 or more.")
 		}
+	}
+	if s.volumes, err = readVolumes(trimmed); err != nil {
+		return s, err
 	}
 	if s.newKey = s.key == newKey; s.newKey {
 		if s.key = trimmed(newKeyName); s.key == "" {
@@ -74,10 +80,7 @@ func (s spec) input() *wire.RunInstancesInput {
 		in.NetworkInterfaces = []wire.InstanceNetworkInterfaceSpecification{{DeviceIndex: new(int64),
 			AssociatePublicIpAddress: new(s.public == "true"), SubnetId: service.Optional(s.subnet), Groups: groups}}
 	}
-	if s.rootSize > 0 {
-		in.BlockDeviceMappings = []wire.BlockDeviceMapping{
-			{DeviceName: &s.rootDevice, Ebs: &wire.EbsBlockDevice{VolumeSize: new(int64(s.rootSize))}}}
-	}
+	in.BlockDeviceMappings = s.mappings()
 	if s.profile != "" {
 		in.IamInstanceProfile = &wire.IamInstanceProfileSpecification{Name: &s.profile}
 	}

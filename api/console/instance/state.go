@@ -69,7 +69,7 @@ func batch(r *page.Request, ids []string, input func(ids []string) any) func(id 
 	if len(ids) > 1 && r.Exec(input(ids)) == nil {
 		return func(string) error { return nil }
 	}
-	return func(id string) error { return r.Exec(input([]string{id})) }
+	return func(id string) error { return explain(r.Exec(input([]string{id}))) }
 }
 
 func start(r *page.Request) (page.Outcome, error) {
@@ -91,6 +91,7 @@ func stopForm(r *page.Request) (*ui.Page, error) {
 	}) {
 		c.Fields[0].Help += " An instance that is still hibernating loses its memory."
 	}
+	fromStop.warn(r, &c, instances)
 	return c.Page(), nil
 }
 
@@ -147,6 +148,7 @@ func terminateForm(r *page.Request) (*ui.Page, error) {
 	if spot.Items != nil {
 		c.Body = append(c.Body, spot)
 	}
+	fromTermination.warn(r, &c, instances)
 	return c.Page(), nil
 }
 

@@ -141,7 +141,8 @@ func TestLife(t *testing.T) {
 	s.Root.Query("ec2:AttachVolume", "VolumeId", data, "InstanceId", id, "Device", "/dev/sdf").OK()
 	p.Click("Change protection").Check("Protect from termination", true).Press("Save").Has("Termination protection Yes").
 		Click("Terminate").Has("also deletes: "+root, "These are kept: "+data).
-		Press("Terminate").Has("disableApiTermination")
+		Has("Protected by termination protection", "Change protection")
+	b.Post("/instances/terminate?id="+id, nil).Has("has termination protection").Lacks("disableApi")
 
 	reader := s.Login(s.ReadOnlyUser())
 	reader.Get("/instances").Has(id).Disabled("Launch instance", "Start", "Stop", "Reboot", "Terminate")
@@ -229,7 +230,8 @@ func TestList(t *testing.T) {
 		}
 	}
 	p.Select(ids...).Press("Reboot").Press("Reboot").Has("Rebooting all 8")
-	p.Press("Stop").Has("Zebra").Check("Power off at once", true).Press("Stop").Has("Stopping 7 of 8", "disableApiStop")
+	p.Press("Stop").Has("Zebra", "Protected by stop protection").Check("Power off at once",
+		true).Press("Stop").Has("Stopping 7 of 8", "has stop protection")
 	for _, id := range ids[1:] {
 		s.await(id, "stopped")
 	}

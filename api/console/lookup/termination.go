@@ -3,6 +3,7 @@ package lookup
 import (
 	"cmp"
 
+	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
@@ -44,4 +45,10 @@ func Termination(instances []wire.Instance) (notices []ui.Component) {
 		}
 	}
 	return notices
+}
+
+// FateAction returns the button that changes whether a volume is deleted with an instance.
+func FateAction(r *page.Request, volume, instance string) ui.Action {
+	return r.Action("Keep or delete", page.URL(ui.Resource(volume).URL+"/termination", "instance", instance),
+		"ec2:ModifyInstanceAttribute")
 }

@@ -1,6 +1,8 @@
 package lookup
 
 import (
+	"strings"
+
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
@@ -89,4 +91,19 @@ func (n Names) Volume(v *wire.Volume) ui.Value {
 		return ui.Named(*v.VolumeId, name)
 	}
 	return ui.Named(*v.VolumeId, n.Attachment(v))
+}
+
+// FreeDevice returns the first name of those that EC2 recommends that is not taken, or "" if all are.
+func FreeDevice(taken []string) string {
+	used := map[string]bool{}
+	for _, device := range taken {
+		name := strings.TrimRight(strings.TrimPrefix(device, "/dev/"), "0123456789")
+		used[strings.Replace(name, "xvd", "sd", 1)] = true
+	}
+	for letter := 'f'; letter <= 'z'; letter++ {
+		if name := "sd" + string(letter); !used[name] {
+			return "/dev/" + name
+		}
+	}
+	return ""
 }

@@ -12,6 +12,7 @@ import (
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store/cloud"
 )
 
@@ -20,6 +21,9 @@ const (
 
 	// maxFilterValues is EC2's limit for one request.
 	maxFilterValues = 200
+
+	instanceTag = "aws:recycle-bin:instance-id"
+	stackTag    = "aws:cloudformation:stack-name"
 )
 
 var tabs = []ui.Value{ui.Link("Deleted resources", root), rulesLink}
@@ -74,23 +78,41 @@ func entries(r *page.Request) (all []entry, err error) {
 	return all, cmp.Or(err1, err2, err3)
 }
 
-// tagsOf returns tags by resource and key. Without the permission for them, the list has only IDs.
-func tagsOf(r *page.Request, all []entry) map[[2]string]string {
-	tags := map[[2]string]string{}
-	for some := range slices.Chunk(all, maxFilterValues) {
-		var ids []string
-		for _, e := range some {
-			ids = append(ids, e.id)
-		}
-		out, err := r.Call[wire.DescribeTagsOutput](&wire.DescribeTagsInput{Filters: lookup.Only("resource-id", ids)})
+// A tagSet has tags by resource and key.
+type tagSet map[[2]string]string
+
+// read adds the tags of resources. Without the permission for them, the list has only IDs.
+func (tags tagSet) read(r *page.Request, ids []string) {
+	for some := range slices.Chunk(ids, maxFilterValues) {
+		out, err := r.Call[wire.DescribeTagsOutput](&wire.DescribeTagsInput{Filters: lookup.Only("resource-id", some)})
 		if err != nil {
-			break
+			return
 		}
 		for _, t := range out.Tags {
 			tags[[2]string{*t.ResourceId, *t.Key}] = *t.Value
 		}
 	}
-	return tags
+}
+
+// owners returns what an entry belonged to. They get no links, because they have usually been deleted too.
+func (tags tagSet) owners(id string) (owners []ui.Value) {
+	add := func(kind, name string) {
+		if name != "" {
+			owners = append(owners, ui.Value{Text: name, Note: kind})
+		}
+	}
+	own := func(key string) string { return tags[[2]string{id, key}] }
+	instance := own(instanceTag)
+	former := func(key string) string { return tags[[2]string{instance, key}] }
+	if name := former("Name"); name != "" {
+		add("Instance "+instance, name)
+	} else {
+		add("Instance", instance)
+	}
+	add("Auto Scaling group", former("aws:autoscaling:groupName"))
+	add("Stack or web service", cmp.Or(own(stackTag), former(stackTag)))
+	add("Lifecycle policy", own("aws:dlm:lifecycle-policy-id"))
+	return owners
 }
 
 func list(r *page.Request) (*ui.Page, error) {
@@ -100,15 +122,20 @@ func list(r *page.Request) (*ui.Page, error) {
 			"and snapshots that your groups, stacks and policies delete. A retention rule also keeps what you delete."}}
 	read := func(rows *page.Rows) error {
 		all, err := entries(r)
-		tags := tagsOf(r, all)
+		tags := tagSet{}
+		tags.read(r, service.Convert(all, func(e *entry) string { return e.id }))
+		var instances []string
+		for key, value := range tags {
+			if key[1] == instanceTag {
+				instances = append(instances, value)
+			}
+		}
+		tags.read(r, instances)
 		for _, e := range all {
-			tag := func(key string) string { return tags[[2]string{e.id, key}] }
-			resource := ui.Named(e.id, cmp.Or(tag("Name"), e.name))
+			resource := ui.Named(e.id, cmp.Or(tags[[2]string{e.id, "Name"}], e.name))
 			resource.URL = "" // it has no page
-			parent := cmp.Or(tag("aws:cloudformation:stack-name"), tag("aws:recycle-bin:instance-id"),
-				tag("aws:dlm:lifecycle-policy-id"))
 			action, _ := restoreCall(e.id)
-			rows.Add("", resource, ui.Text(typeNames[cloud.ResourceType(e.id)]), e.details, ui.Text(parent),
+			rows.Add("", resource, ui.Text(typeNames[cloud.ResourceType(e.id)]), e.details, ui.List(tags.owners(e.id)...),
 				ui.Time(e.entered), ui.Time(e.exit),
 				ui.Buttons(r.Action("Restore", page.URL(root+"/restore", "id", e.id), action).Immediate()))
 		}

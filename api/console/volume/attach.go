@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"eucad/api/console/cache"
@@ -13,6 +12,7 @@ import (
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
+	"eucad/api/service"
 	"eucad/store/base/backoff"
 	"eucad/store/cloud"
 )
@@ -40,19 +40,9 @@ func attachedTo(v *wire.Volume, i *wire.Instance) bool {
 	})
 }
 
-// freeDevice returns the first unused name of those that EC2 recommends, or "" if all are in use.
 func freeDevice(i *wire.Instance) string {
-	used := map[string]bool{}
-	for _, m := range i.BlockDeviceMappings {
-		name := strings.TrimRight(strings.TrimPrefix(*m.DeviceName, "/dev/"), "0123456789")
-		used[strings.Replace(name, "xvd", "sd", 1)] = true
-	}
-	for letter := 'f'; letter <= 'z'; letter++ {
-		if name := "sd" + string(letter); !used[name] {
-			return "/dev/" + name
-		}
-	}
-	return ""
+	return lookup.FreeDevice(service.Convert(i.BlockDeviceMappings,
+		func(m *wire.InstanceBlockDeviceMapping) string { return *m.DeviceName }))
 }
 
 func volumeOption(v *wire.Volume) ui.Option {

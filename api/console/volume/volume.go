@@ -24,6 +24,7 @@ func Register(o page.Router) {
 	o.Form("/volumes/{id}/detach", owner.EC2.Mark(detachForm), detach)
 	o.Form("/volumes/{id}/grow", owner.EC2.Mark(growForm), grow)
 	o.Form("/volumes/{id}/type", owner.EC2.Mark(typeForm), changeType)
+	o.Form("/volumes/{id}/termination", owner.EC2.Mark(terminationForm), changeTermination)
 }
 
 var parent = ui.Link("Volumes", "/volumes")
@@ -128,7 +129,8 @@ func attachments(r *page.Request, v *wire.Volume) ui.Section {
 	for _, a := range v.Attachments {
 		detach := page.URL(ui.Resource(*v.VolumeId).URL+"/detach", "instance", *a.InstanceId)
 		t.Add("", ui.Named(*a.InstanceId, names[*a.InstanceId]), ui.Mono(*a.Device), ui.State(*a.State),
-			ui.YesNo(*a.DeleteOnTermination), ui.Buttons(r.Action("Detach", detach, "ec2:DetachVolume")))
+			ui.YesNo(*a.DeleteOnTermination),
+			ui.Buttons(lookup.FateAction(r, *v.VolumeId, *a.InstanceId), r.Action("Detach", detach, "ec2:DetachVolume")))
 	}
 	return ui.Box("Attachments", t)
 }
