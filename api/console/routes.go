@@ -24,6 +24,7 @@ import (
 	"eucad/api/console/manual"
 	"eucad/api/console/messaging"
 	"eucad/api/console/metric"
+	"eucad/api/console/networkacl"
 	"eucad/api/console/operator"
 	"eucad/api/console/page"
 	"eucad/api/console/parameter"
@@ -83,6 +84,7 @@ func register(m *page.Mux, o Options) {
 	dns.Register(tenant, o.Admin)
 	securitygroup.Register(tenant)
 	vpc.Register(tenant)
+	networkacl.Register(tenant)
 
 	// Events.
 	event.Register(tenant)

@@ -55,6 +55,8 @@ var creations = map[string][][3]string{
 		{"PutMetricFilter", "PutMetricFilter", "DeleteMetricFilter"}},
 	"messaging": {{"CreateQueue", "SetQueueAttributes", "DeleteQueue"},
 		{"CreateTopic", "SetTopicAttributes", "DeleteTopic"}, {"Subscribe", "SetSubscriptionAttributes", "Unsubscribe"}},
+	"networkacl": {{"CreateNetworkAcl", "ReplaceNetworkAclAssociation", "DeleteNetworkAcl"},
+		{"CreateNetworkAclEntry", "ReplaceNetworkAclEntry", "DeleteNetworkAclEntry"}},
 	"parameter":  {{"PutParameter", "PutParameter", "DeleteParameter"}},
 	"recyclebin": {{"CreateRule", "UpdateRule", "DeleteRule"}},
 	"reservation": {{"CreateCapacityReservation", "ModifyCapacityReservation", "CancelCapacityReservation"},
@@ -71,7 +73,7 @@ var creations = map[string][][3]string{
 	"volume": {{"CreateVolume", "ModifyVolume", "DeleteVolume"}},
 	"vpc": {{"CreateVpc", "CreateSubnet", "DeleteVpc"}, {"CreateSubnet", "ModifySubnetAttribute", "DeleteSubnet"},
 		{"CreateRouteTable", "CreateRoute", "DeleteRouteTable"}, {"CreateRoute", "ReplaceRoute", "DeleteRoute"},
-		{"CreateInternetGateway", onlyTags, "DeleteInternetGateway"},
+		{"CreateInternetGateway", onlyTags, "DeleteInternetGateway"}, {"CreateNatGateway", onlyTags, "DeleteNatGateway"},
 		{"CreateLocalGatewayRouteTableVpcAssociation", onlyTags, "DeleteLocalGatewayRouteTableVpcAssociation"}},
 }
 

@@ -3,6 +3,7 @@ package nic
 
 import (
 	"cmp"
+	"strings"
 
 	"eucad/api/console/cache"
 	"eucad/api/console/lookup"
@@ -40,7 +41,15 @@ func (names Names) Owner(n *wire.NetworkInterface) ui.Value {
 	if id := Instance(n); id != "" {
 		return ui.Named(id, names[id])
 	}
-	return ui.Value{Text: cmp.Or(query.Val(n.Description), "Unattached interface"), Note: query.Val(n.NetworkInterfaceId)}
+	v := ui.Value{Text: cmp.Or(query.Val(n.Description), "Unattached interface"), Note: query.Val(n.NetworkInterfaceId)}
+	switch {
+	case !query.Val(n.RequesterManaged):
+	case strings.HasPrefix(v.Text, "ELB "):
+		v.URL = "/load-balancers"
+	default: // that of a NAT gateway or an endpoint
+		v.URL = ui.Resource(query.Val(n.VpcId)).URL
+	}
+	return v
 }
 
 // Section lists the interfaces for which a filter, such as "subnet-id", has a value. It is the page's one searchable
@@ -71,16 +80,25 @@ func Section(r *page.Request, filter, value string, empty ui.Empty) ui.Section {
 // maxOwners is how many a notice names.
 const maxOwners = 10
 
-// Owners returns what the first few interfaces of a Section belong to, and how many more there are.
-func Owners(r *page.Request, filter, value string) (owners []ui.Value, _ error) {
+// Obstacles returns what the first few interfaces of a Section belong to, and how many more there are. Those that
+// belong to nothing have no page, so it also returns the commands that delete them, or nil.
+func Obstacles(r *page.Request, filter, value string) (owners []ui.Value, commands ui.Component, _ error) {
 	interfaces, err := Describe(r, wire.DescribeNetworkInterfacesInput{Filters: lookup.Filters(filter, value),
 		MaxResults: new(int64(maxOwners + 1))})
 	names := InstanceNames(r, interfaces)
-	for i := range min(len(interfaces), maxOwners) {
-		owners = append(owners, names.Owner(&interfaces[i]))
+	var lines []string
+	for _, n := range interfaces[:min(len(interfaces), maxOwners)] {
+		owners = append(owners, names.Owner(&n))
+		if Instance(&n) == "" && !query.Val(n.RequesterManaged) {
+			lines = append(lines,
+				lookup.Command(r.Site, "delete-network-interface", []string{"--network-interface-id", *n.NetworkInterfaceId}))
+		}
+	}
+	if lines != nil {
+		commands = ui.Code{Label: "Delete the unattached interfaces with the AWS CLI", Text: strings.Join(lines, "\n")}
 	}
 	if len(interfaces) <= maxOwners {
-		return owners, err
+		return owners, commands, err
 	}
 	all, err := page.Indexed(r, "interfaces with "+filter+" "+value, cache.Watch{Rows: "interface"},
 		func(ids []string) (entries []cache.Entry[struct{}], _ error) {
@@ -91,5 +109,11 @@ func Owners(r *page.Request, filter, value string) (owners []ui.Value, _ error) 
 			}
 			return entries, err
 		})
-	return append(owners, ui.Textf("and %d more", max(len(all.Entries)-maxOwners, 1))), err
+	return append(owners, ui.Textf("and %d more", max(len(all.Entries)-maxOwners, 1))), commands, err
+}
+
+// Owners is Obstacles without the commands.
+func Owners(r *page.Request, filter, value string) ([]ui.Value, error) {
+	owners, _, err := Obstacles(r, filter, value)
+	return owners, err
 }

@@ -6,6 +6,7 @@ import (
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
+	"eucad/api/console/traffic"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -35,7 +36,7 @@ const modifyRules = "ec2:ModifySecurityGroupRules"
 type rule struct {
 	id, description string
 	egress          bool
-	traffic         traffic
+	traffic         traffic.Match
 	peer            peer
 }
 
@@ -48,10 +49,10 @@ func describeRules(r *page.Request, groupID string) ([]rule, error) {
 	var rules []rule
 	for _, w := range out.SecurityGroupRules {
 		rules = append(rules, rule{id: query.Val(w.SecurityGroupRuleId), description: query.Val(w.Description),
-			egress: query.Val(w.IsEgress), traffic: trafficOf(w.IpProtocol, w.FromPort, w.ToPort), peer: peerOf(&w)})
+			egress: query.Val(w.IsEgress), traffic: traffic.Of(w.IpProtocol, w.FromPort, w.ToPort), peer: peerOf(&w)})
 	}
 	ui.SortFunc(rules, func(a, b rule) int {
-		return cmp.Or(cmp.Compare(a.traffic.protocol, b.traffic.protocol), cmp.Compare(a.traffic.from, b.traffic.from),
+		return cmp.Or(cmp.Compare(a.traffic.Protocol, b.traffic.Protocol), cmp.Compare(a.traffic.From, b.traffic.From),
 			cmp.Compare(a.peer, b.peer))
 	})
 	return rules, nil
@@ -69,7 +70,7 @@ func (d direction) section(r *page.Request, g *group, rules []rule, err error) u
 		Empty: ui.Empty{Text: d.empty}}
 	for _, rule := range rules {
 		if rule.egress == d.egress {
-			t.Add("", rule.traffic.value(), rule.peer.value(g), ui.Text(rule.description), ui.Buttons(
+			t.Add("", rule.traffic.Value(), rule.peer.value(g), ui.Text(rule.description), ui.Buttons(
 				r.Action("Edit", base+rule.id+"/edit", modifyRules),
 				r.Action("Delete", base+rule.id+"/delete", d.revoke).As(ui.Danger)))
 		}
@@ -98,7 +99,7 @@ func (g *group) page(title string, f *ui.Form) *ui.Page {
 }
 
 func (d direction) fields(r *page.Request, g *group, rule rule) []ui.Field {
-	fields := slices.Concat(trafficFields(r, rule.traffic), peerFields(r, g, d.peerLabel, rule.peer, rule.id != ""))
+	fields := slices.Concat(traffic.Fields(r, rule.traffic), peerFields(r, g, d.peerLabel, rule.peer, rule.id != ""))
 	fields[0].Causes = []string{"InvalidPermission.Duplicate"}
 	return append(fields,
 		ui.Field{Name: "Description", Label: "Description", Value: rule.description, Causes: []string{"rule description"}})
@@ -106,18 +107,18 @@ func (d direction) fields(r *page.Request, g *group, rule rule) []ui.Field {
 
 // readRule returns the rule that the form describes.
 func readRule(r *page.Request) (rule, error) {
-	t, trafficErr := readTraffic(r)
+	t, trafficErr := traffic.Read(r)
 	p, peerErr := readPeer(r)
-	if t == ping && p.kind() == ipv6Peer { // ICMP would never match an IPv6 address
-		t = ping6
+	if t == traffic.Ping && p.kind() == ipv6Peer { // ICMP would never match an IPv6 address
+		t = traffic.Ping6
 	}
 	return rule{description: r.Value("Description"), traffic: t, peer: p}, cmp.Or(trafficErr, peerErr)
 }
 
 // permission returns the rule as the actions that add one take it.
 func (x rule) permission() wire.IpPermission {
-	p := wire.IpPermission{IpProtocol: service.Optional(x.traffic.protocol), FromPort: &x.traffic.from,
-		ToPort: &x.traffic.to}
+	p := wire.IpPermission{IpProtocol: service.Optional(x.traffic.Protocol), FromPort: &x.traffic.From,
+		ToPort: &x.traffic.To}
 	switch peer := new(string(x.peer)); x.peer.kind() {
 	case ipv4Peer:
 		p.IpRanges = []wire.IpRange{{CidrIp: peer, Description: &x.description}}
@@ -133,8 +134,8 @@ func (x rule) permission() wire.IpPermission {
 
 // request returns the rule as ModifySecurityGroupRules takes it.
 func (x rule) request() *wire.SecurityGroupRuleRequest {
-	q := &wire.SecurityGroupRuleRequest{IpProtocol: service.Optional(x.traffic.protocol), FromPort: &x.traffic.from,
-		ToPort: &x.traffic.to, Description: &x.description}
+	q := &wire.SecurityGroupRuleRequest{IpProtocol: service.Optional(x.traffic.Protocol), FromPort: &x.traffic.From,
+		ToPort: &x.traffic.To, Description: &x.description}
 	switch peer := new(string(x.peer)); x.peer.kind() {
 	case ipv4Peer:
 		q.CidrIpv4 = peer
@@ -153,9 +154,9 @@ func (d direction) addForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	suggested := rule{traffic: presets[0].traffic, peer: anywhere}
+	suggested := rule{traffic: traffic.SSH, peer: anywhere}
 	if d.egress {
-		suggested.traffic = presets[len(presets)-1].traffic
+		suggested.traffic = traffic.All
 	} else if sources := r.UserAddress().Sources; sources != nil {
 		suggested.peer = peer(sources[0].String())
 	}
@@ -203,7 +204,7 @@ func (d direction) deleteForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	details := ui.Details{{Label: "Traffic", Value: rule.traffic.value()},
+	details := ui.Details{{Label: "Traffic", Value: rule.traffic.Value()},
 		{Label: d.peerLabel, Value: rule.peer.value(g)}, {Label: "Description", Value: ui.Text(rule.description)}}
 	return ui.Confirmation{Verb: "Delete", What: "this " + d.name + " rule", Parent: link(&g.SecurityGroup),
 		Effect:     "This traffic will be blocked for everything that uses the group, unless another rule allows it.",

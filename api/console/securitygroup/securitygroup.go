@@ -11,6 +11,7 @@ import (
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
+	"eucad/api/console/traffic"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
 	"eucad/api/query"
@@ -101,7 +102,7 @@ func list(r *page.Request) (*ui.Page, error) {
 	read := func(rows *page.Rows) error {
 		groups, err := describe(r, wire.DescribeSecurityGroupsInput{Filters: lookup.Only("group-id", rows.IDs)})
 		for _, g := range groups {
-			rows.Add(query.Val(g.GroupId), link(&g), ui.Text(query.Val(g.Description)), summary(g.IpPermissions),
+			rows.Add(query.Val(g.GroupId), link(&g), ui.Text(query.Val(g.Description)), traffic.Summary(g.IpPermissions),
 				ui.Resource(query.Val(g.VpcId)))
 		}
 		return err

@@ -110,7 +110,7 @@ func PlaceOf(path string) Place {
 	switch {
 	case within(ManualPath):
 		return Place{Entry: Entry{Path: ManualPath, Guide: "docs/README.md"}}
-	case within("/subnets"): // they are listed by their VPC
+	case within("/subnets"), within("/network-acls"): // they are listed by their VPC
 		path = "/vpcs"
 	}
 	place := Place{Entry: Entry{Guide: "docs/use/console.md"}}

@@ -11,6 +11,7 @@ var resourcePaths = map[string]string{
 	"lt":  "/launch-templates",
 	"vol": "/volumes", "snap": "/snapshots",
 	"vpc": "/vpcs", "subnet": "/subnets", "sg": "/security-groups", "eipalloc": "/addresses",
+	"acl": "/network-acls",
 }
 
 // Resource returns the ID of an EC2 resource, as a link if it has a page.

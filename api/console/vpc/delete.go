@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"eucad/api/console/lookup"
-	"eucad/api/console/nic"
 	"eucad/api/console/page"
 	"eucad/api/console/securitygroup"
 	"eucad/api/console/tag"
@@ -101,14 +100,11 @@ func (n *network) planDeletion(r *page.Request) (*deletion, error) {
 	if err := cmp.Or(n.subnetsErr, n.tablesErr, cmp.Or(n.gatewayErrs...)); err != nil {
 		return nil, err
 	}
-	owners, err := nic.Owners(r, "vpc-id", n.id)
+	blocking, err := inUse(r, "vpc-id", n.id)
 	if err != nil {
 		return nil, err
 	}
-	d := &deletion{}
-	if len(owners) > 0 {
-		d.blocking = append(d.blocking, inUse(owners))
-	}
+	d := &deletion{blocking: blocking}
 	n.planGateways(d)
 	for _, s := range n.subnets {
 		d.add("Subnet", s.id, tag.Name(s.Tags), &wire.DeleteSubnetInput{SubnetId: s.SubnetId})
@@ -142,12 +138,11 @@ func (n *network) planGateways(d *deletion) {
 			d.steps = append(d.steps, gatewaySteps(n.id, g.id)...)
 		case kind == localGateway:
 			d.add("Local gateway association", g.association, name, disassociation(g.association))
-		case kind == egressGateway:
-			d.add(kind.name, g.id, name, &wire.DeleteEgressOnlyInternetGatewayInput{EgressOnlyInternetGatewayId: &g.id})
-		case strings.HasPrefix(g.id, "vpce-"):
-			d.add(kind.name, g.id, name, &wire.DeleteVpcEndpointsInput{VpcEndpointIds: []string{g.id}})
-		default: // a peering connection
+		case strings.HasPrefix(g.id, "pcx-"):
 			d.add(kind.name, g.id, name, nil)
+		default:
+			_, in := g.deletion()
+			d.add(kind.name, g.id, name, in)
 		}
 	}
 }

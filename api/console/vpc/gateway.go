@@ -45,7 +45,8 @@ type gateway struct {
 	location  []string // the subnets that it is in
 	unrouted  bool     // it is reached by its address, without a route
 
-	association string // of a local gateway with the VPC
+	association string     // of a local gateway with the VPC
+	addresses   []ui.Value // the Elastic IPs of a NAT gateway
 }
 
 func (g *gateway) value() ui.Value { return ui.Named(g.id, tag.Name(g.tags)) }
@@ -97,6 +98,11 @@ func (n *network) readNATGateways(r *page.Request) error {
 	for _, w := range out.NatGateways {
 		g := gateway{id: query.Val(w.NatGatewayId), state: query.Val(w.State), tags: w.Tags,
 			leadsTo: "Private networks, outbound only", location: []string{query.Val(w.SubnetId)}}
+		for _, a := range w.NatGatewayAddresses {
+			if a.AllocationId != nil {
+				g.addresses = append(g.addresses, ui.Named(*a.AllocationId, query.Val(a.PublicIp)))
+			}
+		}
 		if len(w.NatGatewayAddresses) > 0 && w.NatGatewayAddresses[0].PublicIp != nil {
 			g.leadsTo = "The internet, outbound only, as " + *w.NatGatewayAddresses[0].PublicIp
 			if s := n.subnet(g.location[0]); s != nil && s.table != nil && !s.table.public() {
@@ -207,12 +213,17 @@ func (n *network) gatewaySection(r *page.Request) ui.Section {
 			buttons = ui.Buttons(
 				r.Action("Remove", n.url+"/internet-gateway/"+g.id+"/delete", "ec2:DetachInternetGateway").As(ui.Danger))
 		}
+		if action, _ := g.deletion(); action != "" && !strings.EqualFold(g.state, "deleting") {
+			buttons = ui.Buttons(r.Action("Delete gateway", n.url+"/gateways/"+g.id+"/delete", action).As(ui.Danger))
+		}
 		if g.association != "" {
 			buttons = ui.Buttons(
 				r.Action("Disassociate", n.url+"/local-gateways/"+g.association+"/delete", disassociateAction).As(ui.Danger))
 		}
 		t.Add("", ui.Value{Text: kindOf(g.id).name, Note: label(g.value())}, state, ui.Text(n.leadsTo(&g)), routes, buttons)
 	}
+	s.Actions = append(s.Actions, r.Action("Create NAT gateway", n.url+"/nat-gateways/create", "ec2:CreateNatGateway"),
+		r.Action("Add another gateway", n.url+"/gateways/commands", ""))
 	if n.otherSites != nil {
 		s.Actions = append(s.Actions, r.Action("Associate local gateway", n.url+"/local-gateways/add", associateAction))
 	}

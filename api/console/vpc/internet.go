@@ -58,8 +58,7 @@ func deleteGatewayForm(r *page.Request) (*ui.Page, error) {
 		Permission: "ec2:DetachInternetGateway", Effect: "This detaches and deletes " + id +
 			". All subnets become private. No instance may have a public IPv4 address."}.Page()
 	if tables := n.tablesTo(id); tables != nil {
-		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Items: tables,
-			Title: "The routes to it stay in these route tables, and drop their traffic until you delete them:"}}
+		p.Body = []ui.Component{danglingRoutes(tables)}
 	}
 	return p, nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strconv"
 
+	"eucad/api/console/networkacl"
 	"eucad/api/console/nic"
 	"eucad/api/console/page"
 	"eucad/api/console/resourcemap"
@@ -67,6 +68,7 @@ func subnetDetail(r *page.Request) (*ui.Page, error) {
 			ui.Box("Details", d),
 			ui.Section{Title: "Routes", Body: []ui.Component{routes},
 				Actions: []ui.Action{r.Action("Choose route table", base+"/route-table", s.tableAction())}},
+			networkacl.SubnetSection(r, s.id),
 			nic.Section(r, "subnet-id", s.id, ui.Empty{Text: "This subnet is empty. Choose it when you launch an instance."}),
 			tag.Section(r, s.id, s.Tags),
 		}}, nil
@@ -138,16 +140,21 @@ func deleteSubnetForm(r *page.Request) (*ui.Page, error) {
 		Effect:     "Its flow logs and CIDR reservations are deleted too. Its route table stays.",
 		Permission: "ec2:DeleteSubnet", Fields: []ui.Field{{Name: "vpc", Type: ui.Hidden,
 			Value: query.Val(s.VpcId)}}}.Page()
-	if owners, err := nic.Owners(r, "subnet-id", s.id); err != nil {
+	p.Body, err = inUse(r, "subnet-id", s.id)
+	if err != nil {
 		p.Body = []ui.Component{ui.Failed(err)}
-	} else if len(owners) > 0 {
-		p.Body = []ui.Component{inUse(owners)}
 	}
 	return p, nil
 }
 
-func inUse(owners []ui.Value) ui.Notice {
-	return ui.Notice{Tone: ui.Warning, Title: "It is in use. First terminate or delete:", Items: owners}
+// inUse shows the interfaces that keep a VPC or a subnet from being deleted. It is nil if there are none.
+func inUse(r *page.Request, filter, id string) ([]ui.Component, error) {
+	owners, commands, err := nic.Obstacles(r, filter, id)
+	if len(owners) == 0 {
+		return nil, err
+	}
+	n := ui.Notice{Tone: ui.Warning, Title: "It is in use. First terminate or delete:", Items: owners}
+	return []ui.Component{n, commands}, err
 }
 
 func deleteSubnet(r *page.Request) (page.Outcome, error) {

@@ -7,6 +7,7 @@ import (
 
 	"eucad/api/console/cache"
 	"eucad/api/console/lookup"
+	"eucad/api/console/networkacl"
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/resourcemap"
@@ -26,6 +27,9 @@ func Register(o page.Router) {
 
 	o.Form("/vpcs/{id}/internet-gateway/add", addGatewayForm, addGateway)
 	o.Form("/vpcs/{id}/internet-gateway/{gateway}/delete", ownerOf("gateway").Mark(deleteGatewayForm), deleteGateway)
+	o.Form("/vpcs/{id}/nat-gateways/create", natForm, createNAT)
+	o.Page("/vpcs/{id}/gateways/commands", gatewayCommands)
+	o.Form("/vpcs/{id}/gateways/{gateway}/delete", ownerOf("gateway").Mark(deleteOtherForm), deleteOther)
 	o.Form("/vpcs/{id}/local-gateways/add", associateForm, associate)
 	o.Form("/vpcs/{id}/local-gateways/{association}/delete", disassociateForm, disassociate)
 
@@ -99,7 +103,8 @@ func detail(r *page.Request) (*ui.Page, error) {
 	return &ui.Page{Title: n.link().Text, Parent: parent, Live: true, Styles: []string{resourcemap.Styles},
 		Actions: []ui.Action{r.Action("Change AWS host names", n.url+"/aws-names", "ec2:CreateTags"),
 			r.Action("Delete VPC", n.url+"/delete", "ec2:DeleteVpc").As(ui.Danger)},
-		Body: []ui.Component{ui.Box("Details", d), n.mapSection(r), n.gatewaySection(r), tag.Section(r, n.id, n.Tags)},
+		Body: []ui.Component{ui.Box("Details", d), n.mapSection(r), n.gatewaySection(r), networkacl.Section(r, n.id),
+			tag.Section(r, n.id, n.Tags)},
 	}, nil
 }
 

@@ -1,4 +1,4 @@
-package securitygroup
+package traffic
 
 import "testing"
 

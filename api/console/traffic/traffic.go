@@ -1,4 +1,5 @@
-package securitygroup
+// Package traffic shows and edits the protocol and the ports of a rule, in a security group or a network ACL.
+package traffic
 
 import (
 	"cmp"
@@ -13,28 +14,34 @@ import (
 	"eucad/api/query"
 )
 
-// traffic is what a rule matches, as the API has it. For ICMP, from and to are the type and the code.
-type traffic struct {
-	protocol string
-	from, to int64
+// A Match is the traffic that a rule matches, as security groups have it. For ICMP, From and To are the type and the code.
+type Match struct {
+	Protocol string
+	From, To int64
 }
 
 // all stands for every ICMP type or code, and for the ports of a protocol that has none.
 const all = -1
 
-var ping, ping6 = traffic{"icmp", 8, all}, traffic{"icmpv6", 128, all}
+// These are the presets that forms refer to.
+var (
+	SSH   = Match{"tcp", 22, 22}
+	Ping  = Match{"icmp", 8, all}
+	Ping6 = Match{"icmpv6", 128, all}
+	All   = Match{"-1", all, all}
+)
 
 var presets = []struct {
 	name string
-	traffic
+	Match
 }{
-	{"SSH", traffic{"tcp", 22, 22}},
-	{"HTTP", traffic{"tcp", 80, 80}},
-	{"HTTPS", traffic{"tcp", 443, 443}},
-	{"RDP", traffic{"tcp", 3389, 3389}},
-	{"Ping", ping},
-	{"Ping (IPv6)", ping6},
-	{"All traffic", traffic{"-1", all, all}},
+	{"SSH", SSH},
+	{"HTTP", Match{"tcp", 80, 80}},
+	{"HTTPS", Match{"tcp", 443, 443}},
+	{"RDP", Match{"tcp", 3389, 3389}},
+	{"Ping", Ping},
+	{"Ping (IPv6)", Ping6},
+	{"All traffic", All},
 }
 
 // otherProtocol is the choice for a protocol that is entered as a number.
@@ -45,17 +52,18 @@ var protocolNames = map[string]string{"tcp": "TCP", "udp": "UDP", "icmp": "ICMP"
 func hasPorts(protocol string) bool { return protocol == "tcp" || protocol == "udp" }
 func isICMP(protocol string) bool   { return protocol == "icmp" || protocol == "icmpv6" }
 
-func trafficOf(protocol *string, from, to *int64) traffic {
+// Of returns the Match of a rule's members.
+func Of(protocol *string, from, to *int64) Match {
 	if from == nil || to == nil {
-		return traffic{query.Val(protocol), all, all}
+		return Match{query.Val(protocol), all, all}
 	}
-	return traffic{query.Val(protocol), *from, *to}
+	return Match{query.Val(protocol), *from, *to}
 }
 
 // preset returns the name of the preset that t is, or "".
-func (t traffic) preset() string {
+func (t Match) preset() string {
 	for _, p := range presets {
-		if p.traffic == t {
+		if p.Match == t {
 			return p.name
 		}
 	}
@@ -63,69 +71,70 @@ func (t traffic) preset() string {
 }
 
 // ports returns the ports, or the ICMP type and code, as parsePorts reads them.
-func (t traffic) ports() string {
+func (t Match) ports() string {
 	switch {
-	case t.from == all:
+	case t.From == all:
 		return "all"
-	case isICMP(t.protocol) && t.to != all:
-		return fmt.Sprintf("%d/%d", t.from, t.to)
-	case isICMP(t.protocol), t.from == t.to:
-		return strconv.FormatInt(t.from, 10)
+	case isICMP(t.Protocol) && t.To != all:
+		return fmt.Sprintf("%d/%d", t.From, t.To)
+	case isICMP(t.Protocol), t.From == t.To:
+		return strconv.FormatInt(t.From, 10)
 	}
-	return fmt.Sprintf("%d-%d", t.from, t.to)
+	return fmt.Sprintf("%d-%d", t.From, t.To)
 }
 
 // parsePorts reads "22" or "8000-8080", or for ICMP "3" or "3/4", or "all". The API checks the ranges.
-func parsePorts(protocol, text string) (t traffic, ok bool) {
-	separator, everything := "-", traffic{protocol, 0, 65535}
+func parsePorts(protocol, text string) (t Match, ok bool) {
+	separator, everything := "-", Match{protocol, 0, 65535}
 	if isICMP(protocol) {
-		separator, everything = "/", traffic{protocol, all, all}
+		separator, everything = "/", Match{protocol, all, all}
 	}
 	if strings.EqualFold(text, "all") {
 		return everything, true
 	}
 	first, second, two := strings.Cut(text, separator)
 	from, err := strconv.ParseUint(strings.TrimSpace(first), 10, 31)
-	t = traffic{protocol, int64(from), int64(from)}
+	t = Match{protocol, int64(from), int64(from)}
 	if isICMP(protocol) {
-		t.to = all
+		t.To = all
 	}
 	if !two || err != nil {
 		return t, err == nil
 	}
 	to, err := strconv.ParseUint(strings.TrimSpace(second), 10, 31)
-	t.to = int64(to)
+	t.To = int64(to)
 	return t, err == nil
 }
 
 // String describes t without the name of a preset.
-func (t traffic) String() string {
-	switch name := protocolNames[t.protocol]; {
-	case t.protocol == "-1":
+func (t Match) String() string {
+	switch name := protocolNames[t.Protocol]; {
+	case t.Protocol == "-1":
 		return "All traffic"
 	case name == "":
-		return "Protocol " + t.protocol
-	case t.from == all:
+		return "Protocol " + t.Protocol
+	case t.From == all:
 		return "All " + name
-	case isICMP(t.protocol):
+	case isICMP(t.Protocol):
 		return name + " type " + t.ports()
 	default:
 		return name + " " + t.ports()
 	}
 }
 
-func (t traffic) value() ui.Value {
+// Value shows t by the name of its preset, if it has one.
+func (t Match) Value() ui.Value {
 	if name := t.preset(); name != "" && name != t.String() {
 		return ui.Value{Text: name, Note: t.String()}
 	}
 	return ui.Text(t.String())
 }
 
-// summary names the traffic that a group's permissions allow.
-func summary(permissions []wire.IpPermission) ui.Value {
+// Summary names the traffic that a group's permissions allow.
+func Summary(permissions []wire.IpPermission) ui.Value {
 	var names []string
 	for _, p := range permissions {
-		name := trafficOf(p.IpProtocol, p.FromPort, p.ToPort).value().Text
+		name := Of(p.IpProtocol, p.FromPort, p.ToPort).Value().Text
 		if len(p.IpRanges)+len(p.Ipv6Ranges)+len(p.PrefixListIds) == 0 {
 			name += " from groups"
 		}
@@ -135,15 +144,15 @@ func summary(permissions []wire.IpPermission) ui.Value {
 	return ui.Text(cmp.Or(strings.Join(names, ", "), "Nothing"))
 }
 
-// trafficFields returns the fields that choose traffic, with t as their default.
-func trafficFields(r *page.Request, t traffic) []ui.Field {
-	kind := ui.Field{Name: "Traffic", Label: "Traffic", Type: ui.Select, Value: cmp.Or(t.preset(), t.protocol)}
-	if t.preset() == "" && protocolNames[t.protocol] == "" {
+// Fields returns the fields that choose traffic, with t as their default.
+func Fields(r *page.Request, t Match) []ui.Field {
+	kind := ui.Field{Name: "Traffic", Label: "Traffic", Type: ui.Select, Value: cmp.Or(t.preset(), t.Protocol)}
+	if t.preset() == "" && protocolNames[t.Protocol] == "" {
 		kind.Value = otherProtocol
 	}
 	for _, p := range presets {
 		label := p.name
-		if hasPorts(p.protocol) {
+		if hasPorts(p.Protocol) {
 			label += " (" + p.String() + ")"
 		}
 		kind.Options = append(kind.Options, ui.Option{Value: p.name, Label: label})
@@ -163,7 +172,7 @@ func trafficFields(r *page.Request, t traffic) []ui.Field {
 		more = ui.Field{Name: "Ports", Label: "ICMP type", Value: t.ports(), Causes: []string{"ICMP type", "ICMP code"},
 			Help: "A type such as 3, a type and a code such as 3/4, or all."}
 	case chosen == otherProtocol:
-		more = ui.Field{Name: "Protocol", Label: "Protocol number", Value: t.protocol, Help: "For example, 47 is GRE."}
+		more = ui.Field{Name: "Protocol", Label: "Protocol number", Value: t.Protocol, Help: "For example, 47 is GRE."}
 	default:
 		return []ui.Field{kind}
 	}
@@ -173,19 +182,19 @@ func trafficFields(r *page.Request, t traffic) []ui.Field {
 	return []ui.Field{kind, more}
 }
 
-// readTraffic returns what trafficFields has chosen.
-func readTraffic(r *page.Request) (traffic, error) {
+// Read returns what Fields has chosen.
+func Read(r *page.Request) (Match, error) {
 	chosen := r.Value("Traffic")
 	for _, p := range presets {
 		if p.name == chosen {
-			return p.traffic, nil
+			return p.Match, nil
 		}
 	}
 	if chosen == otherProtocol {
 		if _, err := strconv.ParseUint(r.Value("Protocol"), 10, 8); err != nil {
-			return traffic{}, page.Invalid("Protocol", "Enter a number from 0 to 255.")
+			return Match{}, page.Invalid("Protocol", "Enter a number from 0 to 255.")
 		}
-		return traffic{r.Value("Protocol"), all, all}, nil
+		return Match{r.Value("Protocol"), all, all}, nil
 	}
 	t, ok := parsePorts(chosen, r.Value("Ports"))
 	if !ok {
