@@ -18,7 +18,10 @@ func TestLifecyclePolicies(t *testing.T) {
 		Get("/lifecycle-policies/create").Fill("Description", "x").Press("Create").Has("iam:AttachRolePolicy")
 	b.Get("/roles").Has("No roles yet")
 	p := b.Get("/lifecycle-policies").Has("No lifecycle policies yet").Click("Create policy").
-		Fill("Description", "nightly").Check("All volumes of tagged instances", true).
+		Fill("Description", "nightly!").Press("Create").Refused("Description", "Use only letters").
+		Fill("Description", "nightly").Fill("Start time (UTC)", "noon").Press("Create").Refused("Start time (UTC)",
+		"such as").
+		Fill("Start time (UTC)", "").Check("All volumes of tagged instances", true).
 		Fill("Tag key", "backup").Fill("Snapshots to keep", "many").Press("Create").
 		Refused("Snapshots to keep", "whole number").Fill("Snapshots to keep", "0").Press("Create").
 		Refused("Snapshots to keep", "1 to 1000").Has("Create the default role").

@@ -1,6 +1,9 @@
 package lifecycle
 
 import (
+	"regexp"
+	"time"
+
 	"eucad/api/console/iam/entity"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -15,6 +18,16 @@ func commonFields(description string, role ui.Field) []ui.Field {
 			Help: "Letters, digits, spaces, _ and -."},
 		role,
 	}
+}
+
+var descriptionPattern = regexp.MustCompile(`^[0-9A-Za-z _-]+$`)
+
+// checkDescription refuses in plain words what the API would refuse by quoting a regular expression.
+func checkDescription(r *page.Request) error {
+	if !descriptionPattern.MatchString(r.Value("Description")) {
+		return page.Invalid("Description", "Use only letters, digits, spaces, _ and -.")
+	}
+	return nil
 }
 
 func createForm(r *page.Request) (*ui.Page, error) {
@@ -34,10 +47,17 @@ func createForm(r *page.Request) (*ui.Page, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
+	if err := checkDescription(r); err != nil {
+		return page.Outcome{}, err
+	}
 	schedule := wire.Schedule{CopyTags: new(true), CreateRule: &wire.CreateRule{Interval: r.Int("Interval")},
 		RetainRule: &wire.RetainRule{Count: r.Int("Count")}}
-	if start := r.Value("Times"); start != "" {
-		schedule.CreateRule.Times = []string{start}
+	if text := r.Value("Times"); text != "" {
+		start, err := time.Parse("15:04", text)
+		if err != nil {
+			return page.Outcome{}, page.Invalid("Times", "Enter hours and minutes, such as 03:00.")
+		}
+		schedule.CreateRule.Times = []string{start.Format("15:04")}
 	}
 	in := &wire.CreateLifecyclePolicyInput{Description: new(r.Value("Description")),
 		ExecutionRoleArn: new(r.Value("ExecutionRoleArn")), State: new("ENABLED"),
@@ -70,6 +90,9 @@ func editForm(r *page.Request) (*ui.Page, error) {
 }
 
 func edit(r *page.Request) (page.Outcome, error) {
+	if err := checkDescription(r); err != nil {
+		return page.Outcome{}, err
+	}
 	in := &wire.UpdateLifecyclePolicyInput{PolicyId: new(r.Value("id")), Description: new(r.Value("Description")),
 		ExecutionRoleArn: new(r.Value("ExecutionRoleArn")), State: new(r.Value("State")),
 		PolicyDetails: &wire.PolicyDetails{}}
