@@ -23,7 +23,8 @@ const maxLookups = 50
 
 // usersNotice warns of what launches from an image. It is nil if nothing does.
 func usersNotice(r *page.Request, id string) ui.Component {
-	users, err := page.Cached(r, "users of "+id, cache.Tables("launch_template", "autoscaling_group"),
+	watch := cache.Tables("launch_template", "launch_template_version", "autoscaling_group")
+	users, err := page.Cached(r, "users of "+id, watch,
 		func() ([]ui.Value, error) { return findUsers(r, id) })
 	switch {
 	case err != nil:

@@ -58,8 +58,8 @@ func changeRole(r *page.Request) (page.Outcome, error) {
 			IamInstanceProfile: &wire.IamInstanceProfileSpecification{Name: &name}})
 	}
 	out, err := r.Call[wire.DescribeIamInstanceProfileAssociationsOutput](
-		&wire.DescribeIamInstanceProfileAssociationsInput{Filters: lookup.Filters("instance-id", *i.InstanceId, "state",
-			"associating,associated")})
+		&wire.DescribeIamInstanceProfileAssociationsInput{
+			Filters: lookup.Filters("instance-id", *i.InstanceId, "state", "associating,associated")})
 	if err != nil {
 		return page.Outcome{}, err
 	} else if len(out.IamInstanceProfileAssociations) == 0 {

@@ -50,8 +50,8 @@ func TestImageKnowsItsSourceAndUsers(t *testing.T) {
 	b.Get(deregister).Lacks("use the image", "may use")
 
 	s.Root.Query("ec2:CreateKeyPair", "KeyName", "mine").OK()
-	group := s.Root.Query("ec2:CreateSecurityGroup", "GroupName", "gone", "GroupDescription",
-		"gone").OK().Field("groupId")
+	group := s.Root.Query("ec2:CreateSecurityGroup", "GroupName", "gone", "GroupDescription", "gone").
+		OK().Field("groupId")
 	template := s.Root.Query("ec2:CreateLaunchTemplate", "LaunchTemplateName", "pinned", "LaunchTemplateData.ImageId",
 		golden,
 		"LaunchTemplateData.InstanceType", "t2.nano", "LaunchTemplateData.KeyName", "mine").OK().Field("launchTemplateId")
@@ -62,11 +62,18 @@ func TestImageKnowsItsSourceAndUsers(t *testing.T) {
 	b.Get(deregister).Has("use the image", "pinned Launch template, version 1")
 
 	s.Root.Query("autoscaling:CreateAutoScalingGroup", "AutoScalingGroupName", "workers", "MinSize", "0", "MaxSize", "1",
-		"AvailabilityZones.member.1", "test-1a", "LaunchTemplate.LaunchTemplateId", template, "LaunchTemplate.Version", "1").OK()
+		"AvailabilityZones.member.1", "test-1a", "LaunchTemplate.LaunchTemplateId", template,
+		"LaunchTemplate.Version", "1").OK()
 	s.Root.Query("ec2:CreateLaunchTemplateVersion", "LaunchTemplateId", template, "LaunchTemplateData.ImageId", base,
 		"LaunchTemplateData.SecurityGroupId.1", group).OK()
 	s.Root.Query("ec2:ModifyLaunchTemplate", "LaunchTemplateId", template, "SetDefaultVersion", "2").OK()
 	b.Get(deregister).Has("workers Auto Scaling group").Lacks("pinned")
+	s.Root.Query("cloudformation:CreateStack", "StackName", "shop", "Tags.member.1.Key", "web-service",
+		"Tags.member.1.Value", "1", "TemplateBody", `{"Resources": {"Group": {"Type": "AWS::AutoScaling::AutoScalingGroup",
+		"Properties": {"MinSize": "0", "MaxSize": "1", "AvailabilityZones": ["test-1a"],
+		"LaunchTemplate": {"LaunchTemplateId": "`+template+`", "Version": "1"}}}}}`).OK()
+	s.AwaitAnswer("CREATE_COMPLETE", "cloudformation:DescribeStacks")
+	b.Get(deregister).Has("shop Web service")
 
 	s.Root.Query("ec2:DeleteSecurityGroup", "GroupId", group).OK()
 	if slices.Contains(b.Get("/launch-templates/"+template).Has(group).Links(), "/security-groups/"+group) {

@@ -44,3 +44,19 @@ func TestRetentionRules(t *testing.T) {
 		Press("Unlock").Has("pending unlock", "Locked until")
 	b.Get(create.URL).Press("Create").Click("Delete").Press("Delete").Has("Deleted")
 }
+
+func TestRecycleBinNamesInstanceAndGroup(t *testing.T) {
+	t.Parallel()
+	s := consoletest.New(t)
+	s.Root.Query("ec2:CreateLaunchTemplate", "LaunchTemplateName", "web", "LaunchTemplateData.ImageId", s.Equip(),
+		"LaunchTemplateData.InstanceType", "t2.nano").OK()
+	s.Root.Query("autoscaling:CreateAutoScalingGroup", "AutoScalingGroupName", "workers", "MinSize", "1", "MaxSize", "1",
+		"AvailabilityZones.member.1", "test-1a", "LaunchTemplate.LaunchTemplateName", "web",
+		"Tags.member.1.Key", "Name", "Tags.member.1.Value", "cruncher", "Tags.member.1.PropagateAtLaunch", "true").OK()
+	s.AwaitAnswer("InService", "autoscaling:DescribeAutoScalingGroups")
+	id := s.Root.Query("ec2:DescribeInstances").OK().Field("instanceId")
+	s.Root.Query("autoscaling:UpdateAutoScalingGroup", "AutoScalingGroupName", "workers", "MinSize", "0",
+		"DesiredCapacity", "0").OK()
+	s.AwaitAnswer("vol-", "ec2:ListVolumesInRecycleBin")
+	s.Login(s.Root).Get("/recycle-bin").Has("cruncher Instance "+id, "workers Auto Scaling group")
+}

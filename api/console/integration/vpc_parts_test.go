@@ -39,13 +39,15 @@ func TestVPCPartsComeAndGo(t *testing.T) {
 	b.Get(back).Click("Choose network ACL").Fill("Network ACL", fallback).Press("Save")
 	b.Get(acl).Click("Delete network ACL").Press("Delete").Has("Deleted the network ACL").Lacks("strict")
 
-	b.Get(vpc).Click("Create NAT gateway").Fill("Subnet", path.Base(back)).Press("Create").Refused("Subnet",
-		"public subnet")
+	b.Get(vpc).Click("Create NAT gateway").Fill("Subnet", path.Base(back)).Press("Create").
+		Refused("Subnet", "public subnet")
 	s.Login(s.Root.AddUser("builder", allBut("ec2:CreateNatGateway"))).Post(vpc+"/nat-gateways/create",
 		url.Values{"SubnetId": {path.Base(b.Get(vpc).Click("public").URL)}, "AllocationId": {"new"}}).Has("Not allowed")
 	b.Get("/addresses").Has("No Elastic IPs yet")
 	b.Get(vpc).Click("Create NAT gateway").Fill("Name", "out").Press("Create").Has("Created the NAT gateway")
 	s.AwaitAnswer("<state>available<", "ec2:DescribeNatGateways")
+	b.Get(vpc).Click("Add route").Fill("Destination", "192.168.0.0/16").Press("Add route").Has("Added the route").
+		Click("Add route").Fill("Destination", "192.168.0.0/16").Press("Add route").Refused("Destination", "already exists")
 	spare := s.Root.Query("ec2:CreateNetworkInterface", "SubnetId", path.Base(back)).OK().Field("networkInterfaceId")
 	b.Crawl(vpc)
 	b.Get(vpc).Click("Add another gateway").Has("create-vpc-endpoint", path.Base(vpc))

@@ -136,8 +136,8 @@ func snapshots(r *page.Request, policy string) ui.Component {
 	t := ui.Table{Label: "Snapshots", Columns: []string{"ID", "Volume", "State", "Started", "Frozen"},
 		Empty: ui.Empty{Text: "No snapshots yet."}}
 	read := func(rows *page.Rows) error {
-		snapshots, err := lookup.Snapshots(r, ec2.DescribeSnapshotsInput{Filters: lookup.Only("snapshot-id", rows.IDs,
-			"tag:aws:dlm:lifecycle-policy-id", policy)})
+		snapshots, err := lookup.Snapshots(r, ec2.DescribeSnapshotsInput{
+			Filters: lookup.Only("snapshot-id", rows.IDs, "tag:aws:dlm:lifecycle-policy-id", policy)})
 		volumes := lookup.SourceVolumes(r, snapshots)
 		for _, s := range snapshots {
 			volume := ui.Mono(*s.VolumeId)

@@ -65,8 +65,7 @@ func InstanceStates(r *page.Request, instances ...wire.Instance) []ui.Value {
 	}
 	checks := InstanceChecks(r, running...)
 	return service.Convert(instances, func(i *wire.Instance) ui.Value {
-		return checks.State(*i.InstanceId,
-			*i.State.Name)
+		return checks.State(*i.InstanceId, *i.State.Name)
 	})
 }
 

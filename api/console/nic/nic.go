@@ -57,8 +57,8 @@ func (names Names) Owner(n *wire.NetworkInterface) ui.Value {
 func Section(r *page.Request, filter, value string, empty ui.Empty) ui.Section {
 	const title = "Used by"
 	read := func(rows *page.Rows) error {
-		interfaces, err := Describe(r, wire.DescribeNetworkInterfacesInput{Filters: lookup.Only(idFilter, rows.IDs, filter,
-			value)})
+		interfaces, err := Describe(r, wire.DescribeNetworkInterfacesInput{
+			Filters: lookup.Only(idFilter, rows.IDs, filter, value)})
 		names := InstanceNames(r, interfaces)
 		for i := range interfaces {
 			n := &interfaces[i]

@@ -136,8 +136,8 @@ func detail(r *page.Request) (*ui.Page, error) {
 }
 
 func instances(r *page.Request, c *wire.CapacityReservation) ui.Section {
-	found, err := lookup.Instances(r, wire.DescribeInstancesInput{Filters: lookup.Filters("capacity-reservation-id",
-		*c.CapacityReservationId)})
+	found, err := lookup.Instances(r, wire.DescribeInstancesInput{
+		Filters: lookup.Filters("capacity-reservation-id", *c.CapacityReservationId)})
 	if err != nil {
 		return ui.Box("Instances", ui.Failed(err))
 	}

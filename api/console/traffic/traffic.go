@@ -14,7 +14,8 @@ import (
 	"eucad/api/query"
 )
 
-// A Match is the traffic that a rule matches, as security groups have it. For ICMP, From and To are the type and the code.
+// A Match is the traffic that a rule matches, as security groups have it. For ICMP, From and To are the type and
+// the code.
 type Match struct {
 	Protocol string
 	From, To int64

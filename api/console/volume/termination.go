@@ -30,7 +30,8 @@ func terminationForm(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	return &ui.Page{Title: "Keep or delete " + tag.Label(*v.VolumeId, v.Tags), Parent: ui.Resource(*v.VolumeId),
-		Intro: "It is " + *a.Device + " of " + *a.InstanceId + ". This decides what happens when that instance is terminated.",
+		Intro: "It is " + *a.Device + " of " + *a.InstanceId +
+			". This decides what happens when that instance is terminated.",
 		Form: &ui.Form{Submit: "Save", Permission: "ec2:ModifyInstanceAttribute", Fields: []ui.Field{
 			{Name: "DeleteOnTermination", Label: "Delete with the instance", Type: ui.Checkbox,
 				Value: strconv.FormatBool(*a.DeleteOnTermination),
