@@ -22,7 +22,7 @@ type Editor struct {
 	AddInput                func(name string, t Tag) any
 	RemoveInput             func(name, key string) any
 
-	// Call sends an input. If it is nil, the API is a JSON API.
+	// Call sends an input. If it is nil, the input is a pointer to a wire type.
 	Call func(r *page.Request, action string, in any) error
 
 	// Permission returns what a button for an action requires. If it is nil, that is the action itself.
@@ -44,7 +44,7 @@ func (e *Editor) permission(r *page.Request, name, action string) string {
 
 func (e *Editor) call(r *page.Request, action string, in any) error {
 	if e.Call == nil {
-		return r.JSON(action, in, nil)
+		return r.Exec(in)
 	}
 	return e.Call(r, action, in)
 }
