@@ -5,12 +5,14 @@ import (
 	"strings"
 
 	scaling "eucad/api/autoscaling/wire"
+	"eucad/api/cloudwatch/wire"
 	"eucad/api/console/cache"
 	"eucad/api/console/lookup"
 	"eucad/api/console/messaging"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // states label the lists of an alarm's actions.
@@ -87,21 +89,17 @@ func instanceActions(r *page.Request, a *Alarm) (options []ui.Option, _ error) {
 }
 
 // policies leaves out those that track a target, because they have alarms of their own.
-func policies(r *page.Request, a *Alarm) (options []ui.Option, _ error) {
-	in := page.Members(page.Params("MaxRecords", "100"), "PolicyTypes.member", []string{"SimpleScaling", "StepScaling"})
-	for a.rule == "" && len(options) <= lookup.MaxChoices {
-		out, err := page.Call[scaling.DescribePoliciesOutput](r, "autoscaling:DescribePolicies", in)
-		if err != nil {
-			return nil, err
-		}
-		for _, p := range out.ScalingPolicies {
-			options = append(options, ui.Option{Value: *p.PolicyARN, Label: *p.PolicyName + " of " + *p.AutoScalingGroupName})
-		}
-		if in.Set("NextToken", query.Val(out.NextToken)); out.NextToken == nil {
-			break
-		}
+func policies(r *page.Request, a *Alarm) ([]ui.Option, error) {
+	if a.rule != "" {
+		return nil, nil
 	}
-	return options, nil
+	in := &scaling.DescribePoliciesInput{MaxRecords: new(int64(100)),
+		PolicyTypes: []string{"SimpleScaling", "StepScaling"}}
+	all, _, err := r.First(lookup.MaxChoices+1, in,
+		func(out *scaling.DescribePoliciesOutput) []scaling.ScalingPolicy { return out.ScalingPolicies })
+	return service.Convert(all, func(p *scaling.ScalingPolicy) ui.Option {
+		return ui.Option{Value: *p.PolicyARN, Label: *p.PolicyName + " of " + *p.AutoScalingGroupName}
+	}), err
 }
 
 // describeAction returns what an action does, with a link to its target if that is in the account.
@@ -182,12 +180,19 @@ func readActions(r *page.Request, a *Alarm) {
 	}
 }
 
-func setMuted(action, message string) page.Submitter {
-	return func(r *page.Request) (page.Outcome, error) {
-		a, err := fromURL(r) // the actions ignore a missing alarm
-		if err != nil {
-			return page.Outcome{}, err
-		}
-		return page.Done(Link(*a.AlarmName).URL, "%s", message), r.Do(action, "AlarmNames.member.1", *a.AlarmName)
+func mute(r *page.Request) (page.Outcome, error) {
+	return setMuted(r, &wire.DisableAlarmActionsInput{AlarmNames: []string{r.FormValue("name")}},
+		"Muted the alarm. It still changes its state, but runs no actions.")
+}
+
+func unmute(r *page.Request) (page.Outcome, error) {
+	return setMuted(r, &wire.EnableAlarmActionsInput{AlarmNames: []string{r.FormValue("name")}}, "Unmuted the alarm.")
+}
+
+func setMuted(r *page.Request, in any, message string) (page.Outcome, error) {
+	a, err := fromURL(r) // the actions ignore a missing alarm
+	if err != nil {
+		return page.Outcome{}, err
 	}
+	return page.Done(Link(*a.AlarmName).URL, "%s", message), r.Exec(in)
 }

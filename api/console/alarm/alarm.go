@@ -4,7 +4,6 @@ package alarm
 import (
 	"cmp"
 	"fmt"
-	"net/url"
 	"slices"
 	"time"
 
@@ -25,9 +24,8 @@ func Register(o page.Router) {
 	o.Page("/alarms/detail", owned.Mark(detail))
 	o.Form("/alarms/create", createForm, create)
 	o.Form("/alarms/edit", owned.Mark(editForm), edit)
-	o.Action("/alarms/mute", setMuted("cloudwatch:DisableAlarmActions",
-		"Muted the alarm. It still changes its state, but runs no actions."))
-	o.Action("/alarms/unmute", setMuted("cloudwatch:EnableAlarmActions", "Unmuted the alarm."))
+	o.Action("/alarms/mute", mute)
+	o.Action("/alarms/unmute", unmute)
 	o.Form("/alarms/delete", owned.Mark(deleteForm), remove)
 }
 
@@ -42,25 +40,19 @@ type Alarm struct {
 	composite *wire.CompositeAlarm // nil for a metric alarm
 }
 
-func bothTypes(in url.Values) url.Values {
-	return page.Members(in, "AlarmTypes.member", []string{"MetricAlarm", "CompositeAlarm"})
-}
+var bothTypes = []string{"MetricAlarm", "CompositeAlarm"}
 
 // All returns the first alarms, and whether there are more.
 func All(r *page.Request) ([]Alarm, bool, error) {
 	return page.FirstItems(r, page.Collection[Alarm]{Name: "alarms", Table: "cloudwatch_alarm",
 		Key:  func(x *Alarm) (id, order string) { return *x.AlarmArn, fmt.Sprint(x.composite != nil, *x.AlarmName) },
-		List: func([]string) ([]Alarm, error) { return page.OrMore(List(r, url.Values{})) }})
+		List: func([]string) ([]Alarm, error) { return page.OrMore(List(r, wire.DescribeAlarmsInput{})) }})
 }
 
-// List returns the first alarms that the parameters select, and whether there are more.
-func List(r *page.Request, in url.Values) (all []Alarm, more bool, err error) {
-	bothTypes(in).Set("MaxRecords", "100")
-	for more = true; more && len(all) < maxListed; {
-		out, err := page.Call[wire.DescribeAlarmsOutput](r, "cloudwatch:DescribeAlarms", in)
-		if err != nil {
-			return nil, false, err
-		}
+// List returns the first alarms that in selects, and whether there are more.
+func List(r *page.Request, in wire.DescribeAlarmsInput) ([]Alarm, bool, error) {
+	in.AlarmTypes, in.MaxRecords = bothTypes, new(int64(100))
+	return r.First(maxListed, &in, func(out *wire.DescribeAlarmsOutput) (all []Alarm) {
 		for _, a := range out.MetricAlarms {
 			all = append(all, Alarm{MetricAlarm: a})
 		}
@@ -70,10 +62,8 @@ func List(r *page.Request, in url.Values) (all []Alarm, more bool, err error) {
 				OKActions: a.OKActions, InsufficientDataActions: a.InsufficientDataActions, StateValue: a.StateValue,
 				StateReason: a.StateReason, StateUpdatedTimestamp: a.StateUpdatedTimestamp}, *a.AlarmRule, &a})
 		}
-		more = out.NextToken != nil
-		in.Set("NextToken", query.Val(out.NextToken))
-	}
-	return all, more, nil
+		return all
+	})
 }
 
 // Named returns those of the alarms that exist.
@@ -81,7 +71,7 @@ func Named(r *page.Request, names ...string) ([]Alarm, error) {
 	if len(names) == 0 || slices.Contains(names, "") {
 		return nil, nil
 	}
-	all, _, err := List(r, page.Members(url.Values{}, "AlarmNames.member", names))
+	all, _, err := List(r, wire.DescribeAlarmsInput{AlarmNames: names})
 	return all, err
 }
 
@@ -176,7 +166,7 @@ func list(r *page.Request) (*ui.Page, error) {
 	read := func(rows *page.Rows) error {
 		alarms, more, err := All(r)
 		if rows.Search != "" {
-			alarms, more, err = List(r, page.Params("AlarmNamePrefix", rows.Search))
+			alarms, more, err = List(r, wire.DescribeAlarmsInput{AlarmNamePrefix: &rows.Search})
 		}
 		for _, a := range alarms {
 			rows.Add("", Link(*a.AlarmName), a.State(), ui.Text(a.condition()), ui.Time(query.Val(a.StateUpdatedTimestamp)))
@@ -248,8 +238,8 @@ func detail(r *page.Request) (*ui.Page, error) {
 }
 
 func history(r *page.Request, name string) ui.Component {
-	out, err := page.Call[wire.DescribeAlarmHistoryOutput](r, "cloudwatch:DescribeAlarmHistory",
-		bothTypes(page.Params("AlarmName", name, "MaxRecords", "50", "ScanBy", "TimestampDescending")))
+	out, err := r.Call[wire.DescribeAlarmHistoryOutput](&wire.DescribeAlarmHistoryInput{AlarmName: &name,
+		AlarmTypes: bothTypes, MaxRecords: new(int64(50)), ScanBy: new("TimestampDescending")})
 	if err != nil {
 		return ui.Failed(err)
 	}

@@ -110,18 +110,17 @@ func (a *Alarm) put(r *page.Request) error {
 	}
 	readActions(r, a)
 	if c := a.composite; c != nil {
-		_, err := page.Wire[wire.PutCompositeAlarmOutput](r, a.putAction(), &wire.PutCompositeAlarmInput{
+		return r.Exec(&wire.PutCompositeAlarmInput{
 			AlarmName: a.AlarmName, AlarmDescription: a.AlarmDescription, ActionsEnabled: a.ActionsEnabled,
 			AlarmActions: a.AlarmActions, OKActions: a.OKActions, InsufficientDataActions: a.InsufficientDataActions,
 			AlarmRule: new(textfield.Value(r, "AlarmRule", a.rule)), ActionsSuppressor: c.ActionsSuppressor,
 			ActionsSuppressorWaitPeriod:      c.ActionsSuppressorWaitPeriod,
 			ActionsSuppressorExtensionPeriod: c.ActionsSuppressorExtensionPeriod})
-		return err
 	}
 	if err := a.read(r); err != nil {
 		return err
 	}
-	_, err := page.Wire[wire.PutMetricAlarmOutput](r, a.putAction(), &wire.PutMetricAlarmInput{
+	return r.Exec(&wire.PutMetricAlarmInput{
 		AlarmName: a.AlarmName, AlarmDescription: a.AlarmDescription, ActionsEnabled: a.ActionsEnabled,
 		AlarmActions: a.AlarmActions, OKActions: a.OKActions, InsufficientDataActions: a.InsufficientDataActions,
 		Namespace: a.Namespace, MetricName: a.MetricName, Dimensions: a.Dimensions, Unit: a.Unit, Metrics: a.Metrics,
@@ -129,7 +128,6 @@ func (a *Alarm) put(r *page.Request) error {
 		ComparisonOperator: a.ComparisonOperator, EvaluationPeriods: a.EvaluationPeriods,
 		DatapointsToAlarm: a.DatapointsToAlarm, TreatMissingData: a.TreatMissingData,
 		EvaluateLowSampleCountPercentile: a.EvaluateLowSampleCountPercentile})
-	return err
 }
 
 func createForm(r *page.Request) (*ui.Page, error) {
@@ -193,14 +191,13 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	link := Link(*a.AlarmName)
-	return &ui.Page{Title: "Delete alarm?", Parent: link,
-		Intro: "Its actions no longer run, including scaling policies. The metric remains.",
-		Body:  []ui.Component{ui.Notice{Tone: ui.Bad, Title: "This deletes:", Items: []ui.Value{link}}},
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "cloudwatch:DeleteAlarms"}}, nil
+	return ui.Confirmation{Verb: "Delete", What: "alarm", Parent: link, Items: []ui.Value{link},
+		Permission: "cloudwatch:DeleteAlarms",
+		Effect:     "Its actions no longer run, including scaling policies. The metric remains."}.Page(), nil
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
 	name := r.FormValue("name")
-	err := r.Do("cloudwatch:DeleteAlarms", "AlarmNames.member.1", name)
+	err := r.Exec(&wire.DeleteAlarmsInput{AlarmNames: []string{name}})
 	return page.Done(parent.URL, "Deleted the alarm %s.", name), err
 }

@@ -8,11 +8,14 @@ import (
 	"strings"
 	"time"
 
+	"eucad/api/acm/wire"
 	"eucad/api/console/cache"
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
+	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // Register adds the pages.
@@ -28,21 +31,31 @@ func Register(o page.Router) {
 
 var parent = ui.Link("Certificates", "/certificates")
 
-type input = map[string]any
-
 var tagEditor = tagform.Editor{
 	Path: "/certificates", Link: link,
 	AddAction: "acm:AddTagsToCertificate", RemoveAction: "acm:RemoveTagsFromCertificate",
-	AddInput:    func(arn string, t tagform.Tag) any { return input{"CertificateArn": arn, "Tags": []tagform.Tag{t}} },
-	RemoveInput: func(arn, key string) any { return input{"CertificateArn": arn, "Tags": []input{{"Key": key}}} },
+	AddInput: func(arn string, t tagform.Tag) any {
+		return &wire.AddTagsToCertificateInput{CertificateArn: &arn, Tags: []wire.Tag{{Key: &t.Key, Value: &t.Value}}}
+	},
+	RemoveInput: func(arn, key string) any {
+		return &wire.RemoveTagsFromCertificateInput{CertificateArn: &arn, Tags: []wire.Tag{{Key: &key}}}
+	},
 }
 
 // A Summary is a certificate in a list.
 type Summary struct {
-	ARN                                    string   `json:"CertificateArn"`
-	Names                                  []string `json:"SubjectAlternativeNameSummaries"`
-	DomainName, Status, Type, KeyAlgorithm string
-	NotAfter                               float64
+	ARN, DomainName, Status, Type, KeyAlgorithm string
+	Names                                       []string
+	NotAfter                                    float64 // in Unix seconds; 0 until it is issued
+}
+
+func summarize(c *wire.CertificateSummary) Summary {
+	s := Summary{ARN: *c.CertificateArn, DomainName: query.Val(c.DomainName), Status: *c.Status, Type: *c.Type,
+		KeyAlgorithm: query.Val(c.KeyAlgorithm), Names: c.SubjectAlternativeNameSummaries}
+	if c.NotAfter != nil {
+		s.NotAfter = float64(c.NotAfter.Unix())
+	}
+	return s
 }
 
 func link(arn string) ui.Value {
@@ -87,28 +100,22 @@ func List(r *page.Request) ([]Summary, error) {
 		List: func([]string) ([]Summary, error) { return readAll(r) }})
 }
 
-func readAll(r *page.Request) (all []Summary, err error) {
-	in := input{"Includes": input{"keyTypes": []string{"RSA_1024", "RSA_2048", "RSA_3072", "RSA_4096", "EC_prime256v1",
-		"EC_secp384r1", "EC_secp521r1"}}}
-	for in["NextToken"] != "" {
-		var out struct {
-			CertificateSummaryList []Summary
-			NextToken              string
-		}
-		err = r.JSON("acm:ListCertificates", in, &out)
-		all, in["NextToken"] = append(all, out.CertificateSummaryList...), out.NextToken
-	}
+func readAll(r *page.Request) ([]Summary, error) {
+	in := &wire.ListCertificatesInput{Includes: &wire.Filters{KeyTypes: []string{"RSA_1024", "RSA_2048", "RSA_3072",
+		"RSA_4096", "EC_prime256v1", "EC_secp384r1", "EC_secp521r1"}}}
+	all, err := r.All(in,
+		func(out *wire.ListCertificatesOutput) []wire.CertificateSummary { return out.CertificateSummaryList })
 	for _, c := range all {
-		r.ValidUntil(time.Unix(int64(c.NotAfter), 0)) // its status
+		r.ValidUntil(query.Val(c.NotAfter)) // its status
 	}
-	return all, err
+	return service.Convert(all, summarize), err
 }
 
 // Tags returns those of a certificate.
 func Tags(r *page.Request, arn string) ([]tagform.Tag, error) {
-	var out struct{ Tags []tagform.Tag }
-	err := r.JSON("acm:ListTagsForCertificate", input{"CertificateArn": arn}, &out)
-	return out.Tags, err
+	out, err := r.Call[wire.ListTagsForCertificateOutput](&wire.ListTagsForCertificateInput{CertificateArn: &arn})
+	return service.Convert(out.Tags,
+		func(t *wire.Tag) tagform.Tag { return tagform.Tag{Key: *t.Key, Value: query.Val(t.Value)} }), err
 }
 
 func list(r *page.Request) (*ui.Page, error) {

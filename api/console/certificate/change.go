@@ -3,8 +3,10 @@ package certificate
 import (
 	"strings"
 
+	"eucad/api/acm/wire"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/query"
 )
 
 func requestForm(*page.Request) (*ui.Page, error) {
@@ -20,13 +22,12 @@ func requestForm(*page.Request) (*ui.Page, error) {
 }
 
 func request(r *page.Request) (page.Outcome, error) {
-	in := input{"DomainName": r.Value("DomainName"), "KeyAlgorithm": r.Value("KeyAlgorithm"), "ValidationMethod": "DNS"}
+	in := r.Bind(&wire.RequestCertificateInput{ValidationMethod: new("DNS")}, "DomainName", "KeyAlgorithm")
 	if names := strings.Fields(r.Value("SubjectAlternativeNames")); len(names) > 0 {
-		in["SubjectAlternativeNames"] = names
+		in.SubjectAlternativeNames = names
 	}
-	var out Summary
-	err := r.JSON("acm:RequestCertificate", in, &out)
-	return page.Done(link(out.ARN).URL, "Requested a certificate for %s.", r.Value("DomainName")), err
+	out, err := r.Call[wire.RequestCertificateOutput](in)
+	return page.Done(link(query.Val(out.CertificateArn)).URL, "Requested a certificate for %s.", r.Value("DomainName")), err
 }
 
 func importForm(r *page.Request) (*ui.Page, error) {
@@ -45,28 +46,23 @@ func importForm(r *page.Request) (*ui.Page, error) {
 }
 
 func importCertificate(r *page.Request) (page.Outcome, error) {
-	in := input{}
-	for _, part := range []string{"Certificate", "PrivateKey", "CertificateChain"} {
-		if r.Value(part) != "" {
-			in[part] = []byte(r.Text(part))
-		}
+	in := &wire.ImportCertificateInput{CertificateArn: r.Optional("name"), Certificate: []byte(r.Text("Certificate")),
+		PrivateKey: []byte(r.Text("PrivateKey"))}
+	if r.Value("CertificateChain") != "" {
+		in.CertificateChain = []byte(r.Text("CertificateChain"))
 	}
-	if arn := r.Value("name"); arn != "" {
-		in["CertificateArn"] = arn
-	}
-	var out Summary
-	err := r.JSON("acm:ImportCertificate", in, &out)
-	return page.Done(link(out.ARN).URL, "Imported the certificate."), err
+	out, err := r.Call[wire.ImportCertificateOutput](in)
+	return page.Done(link(query.Val(out.CertificateArn)).URL, "Imported the certificate."), err
 }
 
 func deleteForm(r *page.Request) (*ui.Page, error) {
-	c, err := describe(r)
-	return &ui.Page{Title: "Delete the certificate " + c.Link().Text + "?", Parent: c.Link(),
-		Intro: "This deletes the certificate and its private key. Its validation records stay.",
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "acm:DeleteCertificate"}}, err
+	c, _, err := describe(r)
+	return ui.Confirmation{Verb: "Delete", What: "the certificate " + c.Link().Text, Parent: c.Link(),
+		Permission: "acm:DeleteCertificate",
+		Effect:     "This deletes the certificate and its private key. Its validation records stay."}.Page(), err
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
 	return page.Done(parent.URL, "Deleted the certificate."),
-		r.JSON("acm:DeleteCertificate", input{"CertificateArn": r.Value("name")}, nil)
+		r.Exec(&wire.DeleteCertificateInput{CertificateArn: r.Optional("name")})
 }

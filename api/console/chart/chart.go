@@ -23,9 +23,9 @@ type Fetcher func(Window, ...wire.MetricDataQuery) ([]wire.MetricDataResult, err
 // API returns the Fetcher that calls GetMetricData as the user. It reads one page, which has the latest points.
 func API(r *page.Request) Fetcher {
 	return func(w Window, queries ...wire.MetricDataQuery) ([]wire.MetricDataResult, error) {
-		out, err := page.Wire[wire.GetMetricDataOutput](r, "cloudwatch:GetMetricData",
+		out, err := r.Call[wire.GetMetricDataOutput](
 			&wire.GetMetricDataInput{StartTime: &w.From, EndTime: &w.To, MetricDataQueries: queries})
-		return query.Val(out).MetricDataResults, err
+		return out.MetricDataResults, err
 	}
 }
 

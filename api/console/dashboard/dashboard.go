@@ -48,17 +48,9 @@ func List(r *page.Request) ([]wire.DashboardEntry, error) {
 		List: func([]string) ([]wire.DashboardEntry, error) { return readAll(r) }})
 }
 
-func readAll(r *page.Request) (all []wire.DashboardEntry, _ error) {
-	for in, more := page.Params(), true; more; {
-		out, err := page.Call[wire.ListDashboardsOutput](r, "cloudwatch:ListDashboards", in)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, out.DashboardEntries...)
-		more = out.NextToken != nil
-		in.Set("NextToken", query.Val(out.NextToken))
-	}
-	return all, nil
+func readAll(r *page.Request) ([]wire.DashboardEntry, error) {
+	return r.All(&wire.ListDashboardsInput{},
+		func(out *wire.ListDashboardsOutput) []wire.DashboardEntry { return out.DashboardEntries })
 }
 
 func list(r *page.Request) (*ui.Page, error) {
@@ -79,9 +71,8 @@ func list(r *page.Request) (*ui.Page, error) {
 }
 
 func source(r *page.Request) (string, error) {
-	out, err := page.Call[wire.GetDashboardOutput](r, "cloudwatch:GetDashboard",
-		page.Params("DashboardName", r.Value("name")))
-	return query.Val(query.Val(out).DashboardBody), err
+	out, err := r.Call[wire.GetDashboardOutput](&wire.GetDashboardInput{DashboardName: r.Optional("name")})
+	return query.Val(out.DashboardBody), err
 }
 
 type document struct {
@@ -172,18 +163,17 @@ func editForm(r *page.Request) (*ui.Page, error) {
 
 func put(r *page.Request) (page.Outcome, error) {
 	name := r.Value("name")
-	err := r.Do("cloudwatch:PutDashboard", "DashboardName", name, "DashboardBody", r.Text("DashboardBody"))
+	err := r.Exec(&wire.PutDashboardInput{DashboardName: &name, DashboardBody: new(r.Text("DashboardBody"))})
 	return page.Done(Link(name).URL, "Saved the dashboard %s.", name), err
 }
 
 func deleteForm(r *page.Request) (*ui.Page, error) {
 	dashboard := Link(r.Value("name"))
-	return &ui.Page{Title: "Delete dashboard?", Parent: dashboard, Intro: "Its metrics and alarms remain.",
-		Body: []ui.Component{ui.Notice{Tone: ui.Bad, Title: "This deletes:", Items: []ui.Value{dashboard}}},
-		Form: &ui.Form{Submit: "Delete", Danger: true, Permission: "cloudwatch:DeleteDashboards"}}, nil
+	return ui.Confirmation{Verb: "Delete", What: "dashboard", Parent: dashboard, Items: []ui.Value{dashboard},
+		Permission: "cloudwatch:DeleteDashboards", Effect: "Its metrics and alarms remain."}.Page(), nil
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
-	err := r.Do("cloudwatch:DeleteDashboards", "DashboardNames.member.1", r.Value("name"))
+	err := r.Exec(&wire.DeleteDashboardsInput{DashboardNames: []string{r.Value("name")}})
 	return page.Done(parent.URL, "Deleted the dashboard %s.", r.Value("name")), err
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"eucad/api/console/balancer"
-	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	ec2 "eucad/api/ec2/wire"
@@ -13,7 +12,7 @@ import (
 	"eucad/api/route53/wire"
 )
 
-// maxSuggested is how many load balancers, and how many records of the zone, are read for suggestions.
+// maxSuggested is how many load balancers, endpoints and records of the zone are read for suggestions.
 const maxSuggested = 100
 
 // aliasTargets suggests what the alias s can point to. It leaves out what the user may not list.
@@ -24,18 +23,18 @@ func aliasTargets(r *page.Request, s *wire.ResourceRecordSet) (options []ui.Opti
 		for _, lb := range balancers[:min(len(balancers), maxSuggested)] {
 			options = append(options, ui.Option{Value: lb.DNSName, Label: "Load balancer " + balancer.Link(lb.Name).Text})
 		}
-		endpoints, _ := page.Call[ec2.DescribeVpcEndpointsOutput](r, "ec2:DescribeVpcEndpoints",
-			lookup.FirstChoices(page.Params()))
-		for _, e := range query.Val(endpoints).VpcEndpoints {
+		endpoints, _ := r.Call[ec2.DescribeVpcEndpointsOutput](
+			&ec2.DescribeVpcEndpointsInput{MaxResults: new(int64(maxSuggested))})
+		for _, e := range endpoints.VpcEndpoints {
 			if len(e.DnsEntries) > 0 {
 				options = append(options,
 					ui.Option{Value: query.Val(e.DnsEntries[0].DnsName), Label: "Endpoint of " + query.Val(e.ServiceName)})
 			}
 		}
 	}
-	out, _ := call[wire.ListResourceRecordSetsOutput](r,
+	out, _ := r.Call[wire.ListResourceRecordSetsOutput](
 		&wire.ListResourceRecordSetsInput{HostedZoneId: pathID(r), MaxItems: new(int64(maxSuggested))})
-	for _, other := range query.Val(out).ResourceRecordSets {
+	for _, other := range out.ResourceRecordSets {
 		if *other.Type == kind && *other.Name != query.Val(s.Name) {
 			options = append(options, ui.Option{Value: DisplayName(other.Name), Label: "Record of this zone"})
 		}

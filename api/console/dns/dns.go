@@ -14,7 +14,6 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/query"
-	"eucad/api/route53/wire"
 )
 
 type pages struct{ admin *admin.Client }
@@ -49,36 +48,12 @@ func Register(o page.Router, adminAPI http.Handler) {
 	Checks.editor().Register(o)
 }
 
-// call returns the output for an input, which is nil with an error.
-func call[Out any](r *page.Request, in any) (*Out, error) {
-	out, err := r.RESTXML(wire.Model, in)
-	typed, _ := out.(*Out)
-	return typed, err
-}
-
-func do(r *page.Request, in any) error {
-	_, err := r.RESTXML(wire.Model, in)
-	return err
-}
-
 // pathID returns the ID of the resource that the page is about.
 func pathID(r *page.Request) *string { return new(r.PathValue("id")) }
 
 // reference returns a caller reference with which a form that is sent twice creates one resource.
 func reference(r *page.Request) *string {
 	return new("console-" + cmp.Or(r.ClientToken(), rand.Text()))
-}
-
-// number reads a field into a member, unless it is empty.
-func number(r *page.Request, field string, member **int64) error {
-	if r.Value(field) == "" {
-		return nil
-	}
-	n, err := strconv.ParseInt(r.Value(field), 10, 64)
-	if *member = &n; err != nil {
-		return page.Invalid(field, "Enter a whole number.")
-	}
-	return nil
 }
 
 func numberField(name, label string, value *int64) ui.Field {

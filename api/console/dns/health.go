@@ -25,22 +25,14 @@ func ListChecks(r *page.Request) ([]wire.HealthCheck, error) {
 		List: func([]string) ([]wire.HealthCheck, error) { return readChecks(r) }})
 }
 
-func readChecks(r *page.Request) (all []wire.HealthCheck, err error) {
-	in := new(wire.ListHealthChecksInput)
-	for {
-		out, err := call[wire.ListHealthChecksOutput](r, in)
-		if err != nil {
-			return all, err
-		}
-		if all, in.Marker = append(all, out.HealthChecks...), out.NextMarker; in.Marker == nil {
-			return all, nil
-		}
-	}
+func readChecks(r *page.Request) ([]wire.HealthCheck, error) {
+	return r.All(&wire.ListHealthChecksInput{},
+		func(out *wire.ListHealthChecksOutput) []wire.HealthCheck { return out.HealthChecks })
 }
 
 func getCheck(r *page.Request) (*wire.HealthCheck, error) {
-	out, err := call[wire.GetHealthCheckOutput](r, &wire.GetHealthCheckInput{HealthCheckId: pathID(r)})
-	return query.Val(out).HealthCheck, err
+	out, err := r.Call[wire.GetHealthCheckOutput](&wire.GetHealthCheckInput{HealthCheckId: pathID(r)})
+	return out.HealthCheck, err
 }
 
 // CheckLink returns a link that says what a health check checks.
@@ -65,8 +57,8 @@ var checkOptions = lookup.CachedChoices("health checks", cache.Tables("route53_h
 	})
 
 func observations(r *page.Request, id *string) ([]wire.HealthCheckObservation, error) {
-	out, err := call[wire.GetHealthCheckStatusOutput](r, &wire.GetHealthCheckStatusInput{HealthCheckId: id})
-	return query.Val(out).HealthCheckObservations, err
+	out, err := r.Call[wire.GetHealthCheckStatusOutput](&wire.GetHealthCheckStatusInput{HealthCheckId: id})
+	return out.HealthCheckObservations, err
 }
 
 // endpointStatus sums up what the checkers see, before any inversion.
@@ -137,10 +129,10 @@ func checkDetail(r *page.Request) (*ui.Page, error) {
 		d.Add("Interval", ui.Textf("%d seconds", *c.RequestInterval))
 		d.Add("Failure threshold", ui.Number(*c.FailureThreshold))
 		current, err1 := observations(r, h.Id)
-		failures, err2 := call[wire.GetHealthCheckLastFailureReasonOutput](r,
+		failures, err2 := r.Call[wire.GetHealthCheckLastFailureReasonOutput](
 			&wire.GetHealthCheckLastFailureReasonInput{HealthCheckId: h.Id})
 		reports = []ui.Component{observationSection("Status", current, err1),
-			observationSection("Last failures", query.Val(failures).HealthCheckObservations, err2)}
+			observationSection("Last failures", failures.HealthCheckObservations, err2)}
 	}
 	return &ui.Page{Title: link.Text, Parent: Checks.list(), Status: endpointStatus(r, h), Live: true,
 		Body: slices.Concat([]ui.Component{ui.Box("Details", d)}, reports, []ui.Component{Checks.tagSection(r)}),

@@ -1,7 +1,6 @@
 package dns
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -42,13 +41,12 @@ func checkFields(r *page.Request, c *wire.HealthCheckConfig) (fields []ui.Field,
 		checkbox("Disabled", "Disable the check, which then counts as healthy", c.Disabled)), err
 }
 
-func postedCheck(r *page.Request) (*wire.HealthCheckConfig, error) {
+func postedCheck(r *page.Request) *wire.HealthCheckConfig {
 	c := &wire.HealthCheckConfig{Type: new(r.Value("CheckType")), IPAddress: new(r.Value("IPAddress")),
 		FullyQualifiedDomainName: new(r.Value("FullyQualifiedDomainName")), ResourcePath: new(r.Value("ResourcePath")),
 		SearchString: new(r.Text("SearchString")), ChildHealthChecks: append([]string{}, r.Values("Child")...),
-		Inverted: new(r.Value("Inverted") != ""), Disabled: new(r.Value("Disabled") != "")}
-	return c, cmp.Or(number(r, "Port", &c.Port), number(r, "FailureThreshold", &c.FailureThreshold),
-		number(r, "HealthThreshold", &c.HealthThreshold), number(r, "RequestInterval", &c.RequestInterval))
+		Inverted: new(r.Checked("Inverted")), Disabled: new(r.Checked("Disabled"))}
+	return r.Bind(c, "Port", "FailureThreshold", "HealthThreshold", "RequestInterval")
 }
 
 func createCheckForm(r *page.Request) (*ui.Page, error) {
@@ -66,12 +64,8 @@ func createCheckForm(r *page.Request) (*ui.Page, error) {
 }
 
 func createCheck(r *page.Request) (page.Outcome, error) {
-	c, err := postedCheck(r)
-	if err != nil {
-		return page.Outcome{}, err
-	}
-	out, err := call[wire.CreateHealthCheckOutput](r,
-		&wire.CreateHealthCheckInput{CallerReference: reference(r), HealthCheckConfig: c})
+	out, err := r.Call[wire.CreateHealthCheckOutput](
+		&wire.CreateHealthCheckInput{CallerReference: reference(r), HealthCheckConfig: postedCheck(r)})
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -89,11 +83,8 @@ func editCheckForm(r *page.Request) (*ui.Page, error) {
 }
 
 func editCheck(r *page.Request) (page.Outcome, error) {
-	c, err := postedCheck(r)
-	if err != nil {
-		return page.Outcome{}, err
-	}
-	return page.Done(Checks.URL(*pathID(r)), "Saved the health check."), do(r, &wire.UpdateHealthCheckInput{
+	c := postedCheck(r)
+	return page.Done(Checks.URL(*pathID(r)), "Saved the health check."), r.Exec(&wire.UpdateHealthCheckInput{
 		HealthCheckId: pathID(r), IPAddress: c.IPAddress, FullyQualifiedDomainName: c.FullyQualifiedDomainName,
 		Port: c.Port, ResourcePath: c.ResourcePath, SearchString: c.SearchString, FailureThreshold: c.FailureThreshold,
 		ChildHealthChecks: c.ChildHealthChecks, HealthThreshold: c.HealthThreshold, Inverted: c.Inverted,
@@ -105,14 +96,13 @@ func deleteCheckForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &ui.Page{Title: "Delete this health check?", Parent: CheckLink(h),
-		Intro: "Records that use it will always count as healthy.",
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "route53:DeleteHealthCheck"}}, nil
+	return ui.Confirmation{Verb: "Delete", What: "this health check", Parent: CheckLink(h),
+		Permission: "route53:DeleteHealthCheck", Effect: "Records that use it will always count as healthy."}.Page(), nil
 }
 
 func deleteCheck(r *page.Request) (page.Outcome, error) {
 	return page.Done(Checks.path, "Deleted the health check."),
-		do(r, &wire.DeleteHealthCheckInput{HealthCheckId: pathID(r)})
+		r.Exec(&wire.DeleteHealthCheckInput{HealthCheckId: pathID(r)})
 }
 
 var childOptions = lookup.CachedChoices("endpoints' health checks", cache.Tables("route53_health_check"),

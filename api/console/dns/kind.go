@@ -28,7 +28,7 @@ func (k Kind) link(id string) ui.Value { return ui.Link(id, k.URL(id)) }
 
 // Tags returns those of a resource.
 func (k Kind) Tags(r *page.Request, id string) ([]tagform.Tag, error) {
-	out, err := call[wire.ListTagsForResourceOutput](r,
+	out, err := r.Call[wire.ListTagsForResourceOutput](
 		&wire.ListTagsForResourceInput{ResourceType: &k.resourceType, ResourceId: &id})
 	if err != nil {
 		return nil, err
@@ -51,6 +51,5 @@ func (k Kind) editor() *tagform.Editor {
 	return &tagform.Editor{Path: k.path, Link: k.link, AddAction: action, RemoveAction: action,
 		AddInput:    func(id string, t tagform.Tag) any { return input(id, []wire.Tag{{Key: &t.Key, Value: &t.Value}}) },
 		RemoveInput: func(id, key string) any { return input(id, nil, key) },
-		Call:        func(r *page.Request, _ string, in any) error { return do(r, in) },
 	}
 }

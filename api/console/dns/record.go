@@ -21,26 +21,18 @@ const (
 
 // listRecords returns the sets from the name in the URL on, and the name that follows them, if any.
 func listRecords(r *page.Request) (all []wire.ResourceRecordSet, next string, err error) {
-	in := &wire.ListResourceRecordSetsInput{HostedZoneId: pathID(r), StartRecordName: service.Optional(r.Value("from"))}
-	for {
-		out, err := call[wire.ListResourceRecordSetsOutput](r, in)
-		if err != nil {
-			return nil, "", err
-		}
-		if all = append(all, out.ResourceRecordSets...); !*out.IsTruncated || len(all) >= maxListed {
-			return all, DisplayName(out.NextRecordName), nil
-		}
-		in.StartRecordName, in.StartRecordType = out.NextRecordName, out.NextRecordType
-		in.StartRecordIdentifier = out.NextRecordIdentifier
-	}
+	in := &wire.ListResourceRecordSetsInput{HostedZoneId: pathID(r), StartRecordName: r.Optional("from")}
+	all, _, err = r.First(maxListed, in,
+		func(out *wire.ListResourceRecordSetsOutput) []wire.ResourceRecordSet { return out.ResourceRecordSets })
+	return all, DisplayName(in.StartRecordName), err
 }
 
 // findRecord returns the set that the URL names.
 func findRecord(r *page.Request) (*wire.ResourceRecordSet, error) {
 	name, kind, id := r.Value("name"), r.Value("type"), r.FormValue("set")
-	out, err := call[wire.ListResourceRecordSetsOutput](r, &wire.ListResourceRecordSetsInput{HostedZoneId: pathID(r),
+	out, err := r.Call[wire.ListResourceRecordSetsOutput](&wire.ListResourceRecordSetsInput{HostedZoneId: pathID(r),
 		StartRecordName: &name, StartRecordType: &kind, StartRecordIdentifier: &id, MaxItems: new(int64(1))})
-	for _, s := range query.Val(out).ResourceRecordSets {
+	for _, s := range out.ResourceRecordSets {
 		if *s.Name == name && *s.Type == kind && query.Val(s.SetIdentifier) == id {
 			return &s, nil
 		}
@@ -129,7 +121,7 @@ func replace(r *page.Request, old, next *wire.ResourceRecordSet, done string) (p
 		{Action: new("DELETE"), ResourceRecordSet: old}, {Action: new("CREATE"), ResourceRecordSet: next},
 	}, func(c wire.Change) bool { return c.ResourceRecordSet == nil })
 	return page.Done(Zones.URL(*pathID(r)), "%s the record.", done),
-		do(r, &wire.ChangeResourceRecordSetsInput{HostedZoneId: pathID(r), ChangeBatch: &wire.ChangeBatch{Changes: changes}})
+		r.Exec(&wire.ChangeResourceRecordSetsInput{HostedZoneId: pathID(r), ChangeBatch: &wire.ChangeBatch{Changes: changes}})
 }
 
 func deleteRecordForm(r *page.Request) (*ui.Page, error) {
@@ -137,10 +129,9 @@ func deleteRecordForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	return zoneForm(r, "Delete the "+*s.Type+" record of "+DisplayName(s.Name)+"?",
-		"Resolvers may keep its values until their TTL ends.", ui.Form{Submit: "Delete", Danger: true,
-			Permission: changeRecords,
-			After:      []ui.Component{ui.Details{{Label: "Value", Value: values(s)}, {Label: "Routing", Value: routing(s)}}}})
+	return confirm(r, ui.Confirmation{Verb: "Delete", What: "the " + *s.Type + " record of " + DisplayName(s.Name),
+		Permission: changeRecords, Effect: "Resolvers may keep its values until their TTL ends.",
+		Body: []ui.Component{ui.Details{{Label: "Value", Value: values(s)}, {Label: "Routing", Value: routing(s)}}}})
 }
 
 func deleteRecord(r *page.Request) (page.Outcome, error) {

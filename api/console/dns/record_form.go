@@ -128,11 +128,10 @@ func postedRecord(r *page.Request, old *wire.ResourceRecordSet) (*wire.ResourceR
 		return nil, err
 	}
 	s := &wire.ResourceRecordSet{Name: new(qualify(r.Value("RecordName"), DisplayName(out.HostedZone.Name))),
-		Type: new(r.Value("RecordType")), Failover: service.Optional(r.Value("Failover")),
-		Region:           service.Optional(r.Value("Region")),
+		Type:             new(r.Value("RecordType")),
 		MultiValueAnswer: service.Optional(r.Value("Routing") == multivalue),
 		SetIdentifier:    service.Optional(textfield.Value(r, "SetIdentifier", query.Val(old.SetIdentifier))),
-		HealthCheckId:    service.Optional(r.Value("HealthCheck"))}
+		HealthCheckId:    r.Optional("HealthCheck")}
 	if old.SetIdentifier == nil && s.SetIdentifier == nil { // the form has no such field then
 		s.HealthCheckId = old.HealthCheckId
 	}
@@ -148,7 +147,7 @@ func postedRecord(r *page.Request, old *wire.ResourceRecordSet) (*wire.ResourceR
 			}
 		}
 	}
-	return s, cmp.Or(number(r, "TTL", &s.TTL), number(r, "Weight", &s.Weight))
+	return r.Bind(s, "TTL", "Weight", "Failover", "Region"), nil
 }
 
 func postedAlias(r *page.Request, old *wire.AliasTarget) *wire.AliasTarget {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	acm "eucad/api/acm/wire"
 	"eucad/api/console/certificate"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -12,7 +13,7 @@ import (
 
 // A proof is a certificate's validation record, with the zone that it belongs in.
 type proof struct {
-	certificate.Validation
+	acm.DomainValidation
 	zone *wire.HostedZone // nil if the account has none for the domain
 }
 
@@ -25,15 +26,16 @@ func proofs(r *page.Request) (link ui.Value, all []proof, err error) {
 	}
 	zones, err := ListZones(r)
 	for _, v := range pending {
-		p := proof{Validation: v}
+		p := proof{DomainValidation: v}
 		for i, z := range zones {
-			within := strings.HasSuffix(strings.ToLower(v.ResourceRecord.Name), "."+*z.Name)
+			within := strings.HasSuffix(strings.ToLower(*v.ResourceRecord.Name), "."+*z.Name)
 			if within && !*z.Config.PrivateZone && (p.zone == nil || len(*z.Name) > len(*p.zone.Name)) {
 				p.zone = &zones[i]
 			}
 		}
 		// A wildcard has the same record as its parent.
-		if !slices.ContainsFunc(all, func(other proof) bool { return other.ResourceRecord == v.ResourceRecord }) {
+		same := func(other proof) bool { return *other.ResourceRecord.Name == *v.ResourceRecord.Name }
+		if !slices.ContainsFunc(all, same) {
 			all = append(all, p)
 		}
 	}
@@ -50,10 +52,10 @@ func validateForm(r *page.Request) (*ui.Page, error) {
 		Actions: []ui.Action{r.Action("Create hosted zone", "/hosted-zones/create", "route53:CreateHostedZone")}}
 	for _, x := range all {
 		if x.zone == nil {
-			homeless.Items = append(homeless.Items, ui.Text(x.DomainName))
+			homeless.Items = append(homeless.Items, ui.Text(*x.DomainName))
 			continue
 		}
-		t.Add("", ui.Text(x.DomainName), zoneLink(x.zone), ui.Mono(x.ResourceRecord.Name))
+		t.Add("", ui.Text(*x.DomainName), zoneLink(x.zone), ui.Mono(*x.ResourceRecord.Name))
 		p.Form = &ui.Form{Submit: "Create records", Permission: changeRecords}
 	}
 	if homeless.Items != nil {
@@ -74,19 +76,19 @@ func validate(r *page.Request) (page.Outcome, error) {
 	var created, skipped []string
 	for _, x := range all {
 		if x.zone == nil {
-			skipped = append(skipped, x.DomainName)
+			skipped = append(skipped, *x.DomainName)
 			continue
 		}
-		set := &wire.ResourceRecordSet{Name: &x.ResourceRecord.Name, Type: new("CNAME"), TTL: new(int64(300)),
-			ResourceRecords: []wire.ResourceRecord{{Value: &x.ResourceRecord.Value}}}
-		err := do(r, &wire.ChangeResourceRecordSetsInput{HostedZoneId: new(ZoneID(x.zone)),
+		set := &wire.ResourceRecordSet{Name: x.ResourceRecord.Name, Type: new("CNAME"), TTL: new(int64(300)),
+			ResourceRecords: []wire.ResourceRecord{{Value: x.ResourceRecord.Value}}}
+		err := r.Exec(&wire.ChangeResourceRecordSetsInput{HostedZoneId: new(ZoneID(x.zone)),
 			ChangeBatch: &wire.ChangeBatch{Changes: []wire.Change{{Action: new("UPSERT"), ResourceRecordSet: set}}}})
 		if err != nil && created != nil {
 			return page.Partly(link.URL, "Created only the records of "+strings.Join(created, ", ")+".", err), nil
 		} else if err != nil {
 			return page.Outcome{}, err
 		}
-		created = append(created, x.DomainName)
+		created = append(created, *x.DomainName)
 	}
 	done := page.Done(link.URL, "Created the validation records of %s.", strings.Join(created, ", "))
 	if created == nil {

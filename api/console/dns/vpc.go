@@ -56,15 +56,15 @@ func associateForm(r *page.Request) (*ui.Page, error) {
 
 func associate(r *page.Request) (page.Outcome, error) {
 	return page.Done(Zones.URL(*pathID(r)), "Associated the VPC."),
-		do(r, &wire.AssociateVPCWithHostedZoneInput{HostedZoneId: pathID(r), VPC: postedVPC(r)})
+		r.Exec(&wire.AssociateVPCWithHostedZoneInput{HostedZoneId: pathID(r), VPC: postedVPC(r)})
 }
 
 func disassociateForm(r *page.Request) (*ui.Page, error) {
-	return zoneForm(r, "Disassociate "+r.Value("VPC")+"?", "Its instances will no longer resolve the zone's names.",
-		ui.Form{Submit: "Disassociate", Danger: true, Permission: disassociateVPC})
+	return confirm(r, ui.Confirmation{Verb: "Disassociate", What: r.Value("VPC"), Permission: disassociateVPC,
+		Effect: "Its instances will no longer resolve the zone's names."})
 }
 
 func disassociate(r *page.Request) (page.Outcome, error) {
 	return page.Done(Zones.URL(*pathID(r)), "Disassociated the VPC."),
-		do(r, &wire.DisassociateVPCFromHostedZoneInput{HostedZoneId: pathID(r), VPC: postedVPC(r)})
+		r.Exec(&wire.DisassociateVPCFromHostedZoneInput{HostedZoneId: pathID(r), VPC: postedVPC(r)})
 }

@@ -24,18 +24,11 @@ func ListZones(r *page.Request) ([]wire.HostedZone, error) {
 
 func zoneOrder(z *wire.HostedZone) string { return *z.Name + *z.Id }
 
-func readZones(r *page.Request) (all []wire.HostedZone, err error) {
-	in := new(wire.ListHostedZonesInput)
-	for {
-		out, err := call[wire.ListHostedZonesOutput](r, in)
-		if err != nil {
-			return all, err
-		}
-		if all, in.Marker = append(all, out.HostedZones...), out.NextMarker; in.Marker == nil {
-			ui.SortFunc(all, func(a, b wire.HostedZone) int { return strings.Compare(zoneOrder(&a), zoneOrder(&b)) })
-			return all, nil
-		}
-	}
+func readZones(r *page.Request) ([]wire.HostedZone, error) {
+	all, err := r.All(&wire.ListHostedZonesInput{},
+		func(out *wire.ListHostedZonesOutput) []wire.HostedZone { return out.HostedZones })
+	ui.SortFunc(all, func(a, b wire.HostedZone) int { return strings.Compare(zoneOrder(&a), zoneOrder(&b)) })
+	return all, err
 }
 
 // ZoneID returns a zone's ID without its prefix.
@@ -51,7 +44,7 @@ func zoneType(z *wire.HostedZone) ui.Value {
 }
 
 func getZone(r *page.Request) (*wire.GetHostedZoneOutput, error) {
-	return call[wire.GetHostedZoneOutput](r, &wire.GetHostedZoneInput{Id: pathID(r)})
+	return r.Call[wire.GetHostedZoneOutput](&wire.GetHostedZoneInput{Id: pathID(r)})
 }
 
 // reach returns the domains of the user's account, and where the zones with some IDs are answered. nil is all zones.
@@ -141,7 +134,7 @@ func (p pages) createZoneForm(r *page.Request) (*ui.Page, error) {
 }
 
 func createZone(r *page.Request) (page.Outcome, error) {
-	out, err := call[wire.CreateHostedZoneOutput](r, &wire.CreateHostedZoneInput{Name: new(r.Value("Name")),
+	out, err := r.Call[wire.CreateHostedZoneOutput](&wire.CreateHostedZoneInput{Name: new(r.Value("Name")),
 		CallerReference: reference(r), VPC: postedVPC(r),
 		HostedZoneConfig: &wire.HostedZoneConfig{Comment: new(r.Value("Comment"))}})
 	if err != nil {
@@ -162,7 +155,7 @@ func commentForm(r *page.Request) (*ui.Page, error) {
 
 func setComment(r *page.Request) (page.Outcome, error) {
 	return page.Done(Zones.URL(*pathID(r)), "Saved the comment."),
-		do(r, &wire.UpdateHostedZoneCommentInput{Id: pathID(r), Comment: new(r.Text("Comment"))})
+		r.Exec(&wire.UpdateHostedZoneCommentInput{Id: pathID(r), Comment: new(r.Text("Comment"))})
 }
 
 // zoneForm returns a page with a form about the zone in the URL.
@@ -174,11 +167,21 @@ func zoneForm(r *page.Request, title, intro string, f ui.Form) (*ui.Page, error)
 	return &ui.Page{Title: title, Intro: intro, Parent: zoneLink(out.HostedZone), Form: &f}, nil
 }
 
+// confirm asks about the zone in the URL, or about a part of it.
+func confirm(r *page.Request, c ui.Confirmation) (*ui.Page, error) {
+	out, err := getZone(r)
+	if err != nil {
+		return nil, err
+	}
+	c.Parent = zoneLink(out.HostedZone)
+	return c.Page(), nil
+}
+
 func deleteZoneForm(r *page.Request) (*ui.Page, error) {
-	return zoneForm(r, "Delete this hosted zone?", "Its NS and SOA records are deleted with it. Delete all others first.",
-		ui.Form{Submit: "Delete", Danger: true, Permission: "route53:DeleteHostedZone"})
+	return confirm(r, ui.Confirmation{Verb: "Delete", What: "this hosted zone", Permission: "route53:DeleteHostedZone",
+		Effect: "Its NS and SOA records are deleted with it. Delete all others first."})
 }
 
 func deleteZone(r *page.Request) (page.Outcome, error) {
-	return page.Done(Zones.path, "Deleted the hosted zone."), do(r, &wire.DeleteHostedZoneInput{Id: pathID(r)})
+	return page.Done(Zones.path, "Deleted the hosted zone."), r.Exec(&wire.DeleteHostedZoneInput{Id: pathID(r)})
 }

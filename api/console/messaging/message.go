@@ -20,10 +20,8 @@ func sendForm(r *page.Request) (*ui.Page, error) {
 }
 
 func send(r *page.Request) (page.Outcome, error) {
-	_, err := page.Wire[wire.SendMessageOutput](r, "sqs:SendMessage", &wire.SendMessageInput{
-		QueueUrl: new(r.Value("name")), MessageBody: new(r.Text("Body")),
-		MessageGroupId:         service.Optional(r.Value("MessageGroupId")),
-		MessageDeduplicationId: service.Optional(r.Value("MessageDeduplicationId"))})
+	err := r.Exec(r.Bind(&wire.SendMessageInput{QueueUrl: queueName(r), MessageBody: new(r.Text("Body"))},
+		"MessageGroupId", "MessageDeduplicationId"))
 	return page.Done(thisQueue(r).URL, "Sent the message."), err
 }
 
@@ -35,9 +33,9 @@ func receiveForm(r *page.Request) (*ui.Page, error) {
 }
 
 func receive(r *page.Request) (page.Outcome, error) {
-	var out wire.ReceiveMessageOutput
-	err := onQueue(r, "sqs:ReceiveMessage", input{"MaxNumberOfMessages": 10, "VisibilityTimeout": 30,
-		"WaitTimeSeconds": 0, "AttributeNames": []string{"All"}, "MessageAttributeNames": []string{"All"}}, &out)
+	out, err := r.Call[wire.ReceiveMessageOutput](&wire.ReceiveMessageInput{QueueUrl: queueName(r),
+		MaxNumberOfMessages: new(int64(10)), VisibilityTimeout: new(int64(30)), WaitTimeSeconds: new(int64(0)),
+		AttributeNames: []string{"All"}, MessageAttributeNames: []string{"All"}})
 	if len(out.Messages) == 0 {
 		return page.Done(thisQueue(r).URL, "No message is available."), err
 	}
@@ -60,34 +58,37 @@ func receive(r *page.Request) (page.Outcome, error) {
 }
 
 func deleteMessageForm(r *page.Request) (*ui.Page, error) {
-	return confirmation("Delete", "the message", thisQueue(r), "sqs:DeleteMessage", "Nobody will receive it again.")
+	return ui.Confirmation{Verb: "Delete", What: "the message", Parent: thisQueue(r), Permission: "sqs:DeleteMessage",
+		Effect: "Nobody will receive it again."}.Page(), nil
 }
 
 func deleteMessage(r *page.Request) (page.Outcome, error) {
 	return page.Done(thisQueue(r).URL, "Deleted the message."),
-		onQueue(r, "sqs:DeleteMessage", input{"ReceiptHandle": r.Value("receipt")}, nil)
+		r.Exec(&wire.DeleteMessageInput{QueueUrl: queueName(r), ReceiptHandle: r.Optional("receipt")})
 }
 
 func purgeForm(r *page.Request) (*ui.Page, error) {
-	return confirmation("Purge", r.Value("name"), thisQueue(r), "sqs:PurgeQueue", "All its messages are deleted.")
+	return ui.Confirmation{Verb: "Purge", What: r.Value("name"), Parent: thisQueue(r), Permission: "sqs:PurgeQueue",
+		Effect: "All its messages are deleted."}.Page(), nil
 }
 
 func purge(r *page.Request) (page.Outcome, error) {
-	return page.Done(thisQueue(r).URL, "Purged the queue."), onQueue(r, "sqs:PurgeQueue", input{}, nil)
+	return page.Done(thisQueue(r).URL, "Purged the queue."), r.Exec(&wire.PurgeQueueInput{QueueUrl: queueName(r)})
 }
 
 // redrives returns the section of a dead-letter queue, and nothing for another queue.
 func redrives(r *page.Request) []ui.Component {
-	var sources struct{ QueueUrls []string }
-	if onQueue(r, "sqs:ListDeadLetterSourceQueues", input{}, &sources) != nil || len(sources.QueueUrls) == 0 {
+	sources, err := r.Call[wire.ListDeadLetterSourceQueuesOutput](
+		&wire.ListDeadLetterSourceQueuesInput{QueueUrl: queueName(r)})
+	if err != nil || len(sources.QueueUrls) == 0 {
 		return nil
 	}
 	var d ui.Details
 	d.Add("Source queues",
 		ui.List(service.Convert(sources.QueueUrls, func(url *string) ui.Value { return queueLink(nameIn(*url)) })...))
 	action := button(r, "Start redrive", "/queues/redrive", "sqs:StartMessageMoveTask")
-	var tasks wire.ListMessageMoveTasksOutput
-	if err := r.JSON("sqs:ListMessageMoveTasks", input{"SourceArn": r.ARN("sqs", r.Value("name"))}, &tasks); err != nil {
+	tasks, err := r.Call[wire.ListMessageMoveTasksOutput](&wire.ListMessageMoveTasksInput{SourceArn: queueARN(r)})
+	if err != nil {
 		return []ui.Component{ui.Box("Dead letters", d, ui.Failed(err))}
 	}
 	for _, t := range tasks.Results {
@@ -110,11 +111,11 @@ func redriveForm(r *page.Request) (*ui.Page, error) {
 }
 
 func redrive(r *page.Request) (page.Outcome, error) {
-	return page.Done(thisQueue(r).URL, "Started the redrive."), r.JSON("sqs:StartMessageMoveTask",
-		input{"SourceArn": r.ARN("sqs", r.Value("name")), "DestinationArn": r.Value("DestinationArn")}, nil)
+	return page.Done(thisQueue(r).URL, "Started the redrive."),
+		r.Exec(r.Bind(&wire.StartMessageMoveTaskInput{SourceArn: queueARN(r)}, "DestinationArn"))
 }
 
 func cancelRedrive(r *page.Request) (page.Outcome, error) {
 	return page.Done(thisQueue(r).URL, "Cancelled the redrive."),
-		r.JSON("sqs:CancelMessageMoveTask", input{"TaskHandle": r.Value("task")}, nil)
+		r.Exec(&wire.CancelMessageMoveTaskInput{TaskHandle: r.Optional("task")})
 }

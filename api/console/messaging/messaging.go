@@ -19,7 +19,7 @@ import (
 // Register adds the pages.
 func Register(o page.Router) {
 	queue := owner.Converted("AWS::SQS::Queue", queueURL)
-	topic := owner.Converted("AWS::SNS::Topic", func(r *page.Request, _ string) string { return topicARN(r) })
+	topic := owner.Converted("AWS::SNS::Topic", func(r *page.Request, _ string) string { return *topicARN(r) })
 	o.Page("/queues", listQueues)
 	o.Page("/queues/detail", queue.Mark(showQueue))
 	o.Form("/queues/create", createQueueForm, createQueue)
@@ -45,7 +45,8 @@ func Register(o page.Router) {
 	topicTags.Register(o)
 }
 
-type input = map[string]any
+// An object is a part of a JSON document, such as a policy.
+type object = map[string]any
 
 // nameIn returns the end of an ARN or of a queue's URL.
 func nameIn(s string) string { return s[strings.LastIndexAny(s, ":/")+1:] }
@@ -66,13 +67,6 @@ func button(r *page.Request, label, path, permission string, query ...string) ui
 
 func form(title string, parent ui.Value, submit, permission string, fields ...ui.Field) *ui.Page {
 	return &ui.Page{Title: title, Parent: parent, Form: &ui.Form{Submit: submit, Permission: permission, Fields: fields}}
-}
-
-// confirmation asks before an action destroys something.
-func confirmation(verb, what string, parent ui.Value, permission, consequence string) (*ui.Page, error) {
-	p := form(verb+" "+what+"?", parent, verb, permission)
-	p.Intro, p.Form.Danger = consequence, true
-	return p, nil
 }
 
 var nameField = ui.Field{Name: "Name", Label: "Name", Required: true, Causes: []string{"name"},

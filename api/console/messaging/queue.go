@@ -14,6 +14,9 @@ import (
 	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
 	"eucad/api/messaging"
+	"eucad/api/query"
+	"eucad/api/service"
+	"eucad/api/sqs/wire"
 	"eucad/store/cloud"
 )
 
@@ -21,8 +24,10 @@ var queueList = ui.Link("Queues", "/queues")
 
 var queueTags = tagform.Editor{
 	Path: "/queues", Link: queueLink, AddAction: "sqs:TagQueue", RemoveAction: "sqs:UntagQueue",
-	AddInput:    func(name string, t tagform.Tag) any { return input{"QueueUrl": name, "Tags": input{t.Key: t.Value}} },
-	RemoveInput: func(name, key string) any { return input{"QueueUrl": name, "TagKeys": []string{key}} },
+	AddInput: func(name string, t tagform.Tag) any {
+		return &wire.TagQueueInput{QueueUrl: &name, Tags: map[string]string{t.Key: t.Value}}
+	},
+	RemoveInput: func(name, key string) any { return &wire.UntagQueueInput{QueueUrl: &name, TagKeys: []string{key}} },
 }
 
 func queueLink(name string) ui.Value { return ui.Link(name, page.URL("/queues/detail", "name", name)) }
@@ -31,18 +36,14 @@ func thisQueue(r *page.Request) ui.Value { return queueLink(r.Value("name")) }
 
 // queueURL returns "" if the user may not ask for the URL.
 func queueURL(r *page.Request, name string) string {
-	var out struct{ QueueURL string }
-	if r.JSON("sqs:GetQueueUrl", input{"QueueName": name}, &out) != nil {
-		return ""
-	}
-	return out.QueueURL
+	out, _ := r.Call[wire.GetQueueUrlOutput](&wire.GetQueueUrlInput{QueueName: &name})
+	return query.Val(out.QueueUrl)
 }
 
-// onQueue calls an action on the queue that the URL names.
-func onQueue(r *page.Request, action string, in input, out any) error {
-	in["QueueUrl"] = r.Value("name")
-	return r.JSON(action, in, out)
-}
+// queueName returns the name of the page's queue, which the API accepts in place of its URL.
+func queueName(r *page.Request) *string { return new(r.Value("name")) }
+
+func queueARN(r *page.Request) *string { return new(r.ARN("sqs", r.Value("name"))) }
 
 // Queues returns a link to each of the account's queues.
 func Queues(r *page.Request) ([]ui.Value, error) {
@@ -51,19 +52,9 @@ func Queues(r *page.Request) ([]ui.Value, error) {
 		List: func([]string) ([]ui.Value, error) { return readQueues(r) }})
 }
 
-func readQueues(r *page.Request) (all []ui.Value, err error) {
-	for in := (input{}); in["NextToken"] != ""; {
-		var out struct {
-			QueueUrls []string
-			NextToken string
-		}
-		err = r.JSON("sqs:ListQueues", in, &out)
-		for _, url := range out.QueueUrls {
-			all = append(all, queueLink(nameIn(url)))
-		}
-		in["NextToken"] = out.NextToken
-	}
-	return all, err
+func readQueues(r *page.Request) ([]ui.Value, error) {
+	urls, err := r.All(&wire.ListQueuesInput{}, func(out *wire.ListQueuesOutput) []string { return out.QueueUrls })
+	return service.Convert(urls, func(url *string) ui.Value { return queueLink(nameIn(*url)) }), err
 }
 
 // queueField suggests the account's queues, if the user may list them.
@@ -98,8 +89,8 @@ func splitRedrivePolicy(attributes map[string]string) map[string]string {
 }
 
 func queueAttributes(r *page.Request, name string) (map[string]string, error) {
-	var out struct{ Attributes map[string]string }
-	err := r.JSON("sqs:GetQueueAttributes", input{"QueueUrl": name, "AttributeNames": []string{"All"}}, &out)
+	out, err := r.Call[wire.GetQueueAttributesOutput](
+		&wire.GetQueueAttributesInput{QueueUrl: &name, AttributeNames: []string{"All"}})
 	if code := cloud.FaultCode(err); code == "QueueDoesNotExist" || code == "AWS.SimpleQueueService.NonExistentQueue" {
 		err = page.ErrNotFound
 	}
@@ -171,8 +162,7 @@ func showQueue(r *page.Request) (*ui.Page, error) {
 	if url := queueURL(r, name); url != "" {
 		details.Add("URL", ui.Mono(url))
 	}
-	var out struct{ Tags map[string]string }
-	err = onQueue(r, "sqs:ListQueueTags", input{}, &out)
+	out, err := r.Call[wire.ListQueueTagsOutput](&wire.ListQueueTagsInput{QueueUrl: queueName(r)})
 	var tags []tagform.Tag
 	for _, key := range slices.Sorted(maps.Keys(out.Tags)) {
 		tags = append(tags, tagform.Tag{Key: key, Value: out.Tags[key]})
@@ -202,11 +192,12 @@ func createQueueForm(*page.Request) (*ui.Page, error) {
 }
 
 func createQueue(r *page.Request) (page.Outcome, error) {
-	in := input{"QueueName": r.Value("Name")}
-	if isFIFO(r.Value("Name")) {
-		in["Attributes"] = input{"FifoQueue": "true"}
+	name := r.Value("Name")
+	in := &wire.CreateQueueInput{QueueName: &name}
+	if isFIFO(name) {
+		in.Attributes = map[string]string{"FifoQueue": "true"}
 	}
-	return page.Done(queueLink(r.Value("Name")).URL, "Created the queue."), r.JSON("sqs:CreateQueue", in, nil)
+	return page.Done(queueLink(name).URL, "Created the queue."), r.Exec(in)
 }
 
 func editQueueForm(r *page.Request) (*ui.Page, error) {
@@ -215,7 +206,7 @@ func editQueueForm(r *page.Request) (*ui.Page, error) {
 }
 
 func editQueue(r *page.Request) (page.Outcome, error) {
-	changes := input{}
+	changes := map[string]string{}
 	err := eachChange(r, editQueueForm, func(name, value string) error {
 		switch target := r.Value(deadLetterQueue); {
 		case name != deadLetterQueue && name != maxReceives:
@@ -224,20 +215,21 @@ func editQueue(r *page.Request) (page.Outcome, error) {
 			changes["RedrivePolicy"] = ""
 		default:
 			n, _ := strconv.Atoi(r.Value(maxReceives)) // the API refuses 0
-			changes["RedrivePolicy"] = messaging.JSON(input{deadLetterQueue: target, maxReceives: n})
+			changes["RedrivePolicy"] = messaging.JSON(object{deadLetterQueue: target, maxReceives: n})
 		}
 		return nil
 	})
 	if err == nil {
-		err = onQueue(r, "sqs:SetQueueAttributes", input{"Attributes": changes}, nil)
+		err = r.Exec(&wire.SetQueueAttributesInput{QueueUrl: queueName(r), Attributes: changes})
 	}
 	return page.Done(thisQueue(r).URL, "Saved the queue."), err
 }
 
 func deleteQueueForm(r *page.Request) (*ui.Page, error) {
-	return confirmation("Delete", r.Value("name"), thisQueue(r), "sqs:DeleteQueue", "Its messages are deleted with it.")
+	return ui.Confirmation{Verb: "Delete", What: r.Value("name"), Parent: thisQueue(r), Permission: "sqs:DeleteQueue",
+		Effect: "Its messages are deleted with it."}.Page(), nil
 }
 
 func deleteQueue(r *page.Request) (page.Outcome, error) {
-	return page.Done(queueList.URL, "Deleted the queue."), onQueue(r, "sqs:DeleteQueue", input{}, nil)
+	return page.Done(queueList.URL, "Deleted the queue."), r.Exec(&wire.DeleteQueueInput{QueueUrl: queueName(r)})
 }

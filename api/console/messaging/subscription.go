@@ -8,35 +8,37 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/messaging"
-	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/sns/wire"
+	sqs "eucad/api/sqs/wire"
 )
+
+func readSubscriptions(r *page.Request) ([]wire.Subscription, error) {
+	return r.All(&wire.ListSubscriptionsByTopicInput{TopicArn: topicARN(r)},
+		func(out *wire.ListSubscriptionsByTopicOutput) []wire.Subscription { return out.Subscriptions })
+}
 
 func subscriptions(r *page.Request) ui.Section {
 	const title = "Subscriptions"
 	t := ui.Table{Label: title, Columns: []string{"Endpoint", "Protocol", "State", ""},
 		Empty: ui.Empty{Text: "Nobody gets this topic's messages yet."}}
-	for token := new(""); token != nil; {
-		out, err := page.Call[wire.ListSubscriptionsByTopicOutput](r, "sns:ListSubscriptionsByTopic",
-			page.Params("TopicArn", topicARN(r), "NextToken", *token))
-		if err != nil {
-			return ui.Box(title, ui.Failed(err))
+	all, err := readSubscriptions(r)
+	if err != nil {
+		return ui.Box(title, ui.Failed(err))
+	}
+	for _, s := range all {
+		endpoint, state, buttons := ui.Mono(*s.Endpoint), ui.Badge("Pending confirmation", ui.Warning), ui.Buttons()
+		if name, own := strings.CutPrefix(*s.Endpoint, r.ARN("sqs", "")); own {
+			endpoint = queueLink(name)
 		}
-		for _, s := range out.Subscriptions {
-			endpoint, state, buttons := ui.Mono(*s.Endpoint), ui.Badge("Pending confirmation", ui.Warning), ui.Buttons()
-			if name, own := strings.CutPrefix(*s.Endpoint, r.ARN("sqs", "")); own {
-				endpoint = queueLink(name)
-			}
-			if id, confirmed := strings.CutPrefix(*s.SubscriptionArn, topicARN(r)+":"); confirmed {
-				state, buttons = ui.Badge("Confirmed", ui.Good), ui.Buttons(
-					button(r, "Settings", "/topics/subscription", "sns:GetSubscriptionAttributes", "id", id),
-					button(r, "Unsubscribe", "/topics/unsubscribe", "sns:Unsubscribe", "id", id).As(ui.Danger))
-			} else if id == "Deleted" {
-				state = ui.Badge("Unsubscribed", ui.Neutral)
-			}
-			t.Add("", endpoint, ui.Text(*s.Protocol), state, buttons)
+		if id, confirmed := strings.CutPrefix(*s.SubscriptionArn, *topicARN(r)+":"); confirmed {
+			state, buttons = ui.Badge("Confirmed", ui.Good), ui.Buttons(
+				button(r, "Settings", "/topics/subscription", "sns:GetSubscriptionAttributes", "id", id),
+				button(r, "Unsubscribe", "/topics/unsubscribe", "sns:Unsubscribe", "id", id).As(ui.Danger))
+		} else if id == "Deleted" {
+			state = ui.Badge("Unsubscribed", ui.Neutral)
 		}
-		token = out.NextToken
+		t.Add("", endpoint, ui.Text(*s.Protocol), state, buttons)
 	}
 	return ui.Section{Title: title, Body: []ui.Component{t},
 		Actions: []ui.Action{button(r, "Subscribe", "/topics/subscribe", "sns:Subscribe")}}
@@ -55,7 +57,7 @@ func subscribeForm(r *page.Request) (*ui.Page, error) {
 
 func subscribe(r *page.Request) (page.Outcome, error) {
 	endpoint, back := r.Value("Endpoint"), thisTopic(r).URL
-	err := r.Do("sns:Subscribe", "TopicArn", topicARN(r), "Protocol", r.Value("Protocol"), "Endpoint", endpoint)
+	err := r.Exec(r.Bind(&wire.SubscribeInput{TopicArn: topicARN(r)}, "Protocol", "Endpoint"))
 	if err == nil && r.Value("Allow") != "" && strings.HasPrefix(endpoint, r.ARN("sqs", "")) {
 		if err := allowTopic(r, endpoint); err != nil {
 			return page.Partly(back, "Added the subscription, but could not change the queue's policy.", err), nil
@@ -65,32 +67,32 @@ func subscribe(r *page.Request) (page.Outcome, error) {
 }
 
 func allowTopic(r *page.Request, queue string) error {
-	var out struct{ Attributes struct{ Policy string } }
-	err := r.JSON("sqs:GetQueueAttributes", input{"QueueUrl": queue, "AttributeNames": []string{"Policy"}}, &out)
+	out, err := r.Call[sqs.GetQueueAttributesOutput](
+		&sqs.GetQueueAttributesInput{QueueUrl: &queue, AttributeNames: []string{"Policy"}})
 	var d messaging.Document
-	if out.Attributes.Policy == "" {
+	if out.Attributes["Policy"] == "" {
 		d.Version = "2012-10-17"
 	} else {
-		err = json.Unmarshal([]byte(out.Attributes.Policy), &d)
+		err = json.Unmarshal([]byte(out.Attributes["Policy"]), &d)
 	}
 	if err != nil {
 		return err
 	}
 	label := "topic-" + r.Value("name")
 	d.Remove(label)
-	d.Statement = append(d.Statement, json.RawMessage(messaging.JSON(input{"Sid": label, "Effect": "Allow",
-		"Principal": input{"Service": "sns.amazonaws.com"}, "Action": "sqs:SendMessage", "Resource": queue,
-		"Condition": input{"ArnEquals": input{"aws:SourceArn": topicARN(r)}}})))
-	in := input{"QueueUrl": queue, "Attributes": input{"Policy": messaging.JSON(d)}}
-	return r.JSON("sqs:SetQueueAttributes", in, nil)
+	d.Statement = append(d.Statement, json.RawMessage(messaging.JSON(object{"Sid": label, "Effect": "Allow",
+		"Principal": object{"Service": "sns.amazonaws.com"}, "Action": "sqs:SendMessage", "Resource": queue,
+		"Condition": object{"ArnEquals": object{"aws:SourceArn": *topicARN(r)}}})))
+	return r.Exec(&sqs.SetQueueAttributesInput{QueueUrl: &queue,
+		Attributes: map[string]string{"Policy": messaging.JSON(d)}})
 }
 
-func subscriptionARN(r *page.Request) string { return topicARN(r) + ":" + r.Value("id") }
+func subscriptionARN(r *page.Request) *string { return new(*topicARN(r) + ":" + r.Value("id")) }
 
 func subscriptionForm(r *page.Request) (*ui.Page, error) {
-	out, err := page.Call[wire.GetSubscriptionAttributesOutput](r, "sns:GetSubscriptionAttributes",
-		page.Params("SubscriptionArn", subscriptionARN(r)))
-	a := splitRedrivePolicy(query.Val(out).Attributes)
+	out, err := r.Call[wire.GetSubscriptionAttributesOutput](
+		&wire.GetSubscriptionAttributesInput{SubscriptionArn: subscriptionARN(r)})
+	a := splitRedrivePolicy(out.Attributes)
 	fields := []ui.Field{
 		{Name: "FilterPolicyScope", Label: "Filter on", Type: ui.Select,
 			Options: ui.Options("MessageAttributes", "MessageBody")},
@@ -115,19 +117,19 @@ func editSubscription(r *page.Request) (page.Outcome, error) {
 	}
 	return page.Done(thisTopic(r).URL, "Saved the subscription."), eachChange(r, build, func(name, value string) error {
 		if name == deadLetterQueue {
-			name, value = "RedrivePolicy", messaging.JSON(input{name: value})
+			name, value = "RedrivePolicy", messaging.JSON(object{name: value})
 		}
-		return r.Do("sns:SetSubscriptionAttributes", "SubscriptionArn", subscriptionARN(r), "AttributeName", name,
-			"AttributeValue", value)
+		return r.Exec(&wire.SetSubscriptionAttributesInput{SubscriptionArn: subscriptionARN(r), AttributeName: &name,
+			AttributeValue: service.Optional(value)})
 	})
 }
 
 func unsubscribeForm(r *page.Request) (*ui.Page, error) {
-	return confirmation("Unsubscribe", "the endpoint", thisTopic(r), "sns:Unsubscribe",
-		"It gets no more messages, including those that await delivery.")
+	return ui.Confirmation{Verb: "Unsubscribe", What: "the endpoint", Parent: thisTopic(r), Permission: "sns:Unsubscribe",
+		Effect: "It gets no more messages, including those that await delivery."}.Page(), nil
 }
 
 func unsubscribe(r *page.Request) (page.Outcome, error) {
 	return page.Done(thisTopic(r).URL, "Deleted the subscription."),
-		r.Do("sns:Unsubscribe", "SubscriptionArn", subscriptionARN(r))
+		r.Exec(&wire.UnsubscribeInput{SubscriptionArn: subscriptionARN(r)})
 }

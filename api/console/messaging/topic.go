@@ -1,7 +1,6 @@
 package messaging
 
 import (
-	"net/url"
 	"strconv"
 	"time"
 
@@ -10,7 +9,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
-	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/api/sns/wire"
 )
 
@@ -19,14 +18,17 @@ var topicList = ui.Link("Topics", "/topics")
 var topicTags = tagform.Editor{
 	Path: "/topics", Link: topicLink, AddAction: "sns:TagResource", RemoveAction: "sns:UntagResource",
 	AddInput: func(_ string, t tagform.Tag) any {
-		return url.Values{"Tags.member.1.Key": {t.Key}, "Tags.member.1.Value": {t.Value}}
+		return &wire.TagResourceInput{Tags: []wire.Tag{{Key: &t.Key, Value: &t.Value}}}
 	},
-	RemoveInput: func(_, key string) any { return page.Params("TagKeys.member.1", key) },
-	Call: func(r *page.Request, action string, in any) error {
-		params := in.(url.Values)
-		params.Set("ResourceArn", topicARN(r))
-		_, err := r.Query(action, params)
-		return err
+	RemoveInput: func(_, key string) any { return &wire.UntagResourceInput{TagKeys: []string{key}} },
+	Call: func(r *page.Request, _ string, in any) error { // only the request knows the topic's region and account
+		switch in := in.(type) {
+		case *wire.TagResourceInput:
+			in.ResourceArn = topicARN(r)
+		case *wire.UntagResourceInput:
+			in.ResourceArn = topicARN(r)
+		}
+		return r.Exec(in)
 	},
 }
 
@@ -34,7 +36,7 @@ func topicLink(name string) ui.Value { return ui.Link(name, page.URL("/topics/de
 
 func thisTopic(r *page.Request) ui.Value { return topicLink(r.Value("name")) }
 
-func topicARN(r *page.Request) string { return r.ARN("sns", r.Value("name")) }
+func topicARN(r *page.Request) *string { return new(r.ARN("sns", r.Value("name"))) }
 
 // Topics returns a link to each of the account's topics.
 func Topics(r *page.Request) ([]ui.Value, error) {
@@ -43,18 +45,9 @@ func Topics(r *page.Request) ([]ui.Value, error) {
 		List: func([]string) ([]ui.Value, error) { return readTopics(r) }})
 }
 
-func readTopics(r *page.Request) (all []ui.Value, _ error) {
-	for token := new(""); token != nil; {
-		out, err := page.Call[wire.ListTopicsOutput](r, "sns:ListTopics", page.Params("NextToken", *token))
-		if err != nil {
-			return nil, err
-		}
-		for _, t := range out.Topics {
-			all = append(all, topicLink(nameIn(*t.TopicArn)))
-		}
-		token = out.NextToken
-	}
-	return all, nil
+func readTopics(r *page.Request) ([]ui.Value, error) {
+	all, err := r.All(&wire.ListTopicsInput{}, func(out *wire.ListTopicsOutput) []wire.Topic { return out.Topics })
+	return service.Convert(all, func(t *wire.Topic) ui.Value { return topicLink(nameIn(*t.TopicArn)) }), err
 }
 
 func listTopics(r *page.Request) (*ui.Page, error) {
@@ -74,8 +67,8 @@ func listTopics(r *page.Request) (*ui.Page, error) {
 }
 
 func topicAttributes(r *page.Request) (map[string]string, error) {
-	out, err := page.Call[wire.GetTopicAttributesOutput](r, "sns:GetTopicAttributes", page.Params("TopicArn", topicARN(r)))
-	return query.Val(out).Attributes, err
+	out, err := r.Call[wire.GetTopicAttributesOutput](&wire.GetTopicAttributesInput{TopicArn: topicARN(r)})
+	return out.Attributes, err
 }
 
 var deliveryPolicyField = ui.Field{Name: "DeliveryPolicy", Label: "Delivery policy for HTTP", Type: ui.TextArea}
@@ -90,10 +83,9 @@ func showTopic(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, err := page.Call[wire.ListTagsForResourceOutput](r, "sns:ListTagsForResource",
-		page.Params("ResourceArn", topicARN(r)))
+	out, err := r.Call[wire.ListTagsForResourceOutput](&wire.ListTagsForResourceInput{ResourceArn: topicARN(r)})
 	var tags []tagform.Tag
-	for _, t := range query.Val(out).Tags {
+	for _, t := range out.Tags {
 		tags = append(tags, tagform.Tag{Key: *t.Key, Value: *t.Value})
 	}
 	name := r.Value("name")
@@ -103,7 +95,7 @@ func showTopic(r *page.Request) (*ui.Page, error) {
 	charts := chart.Section(r, chart.API(r), chart.New("Messages per minute", "", rate("Messages", "Published")),
 		chart.New("Notifications per minute", "", rate("Notifications", "Delivered"), rate("Notifications", "Failed")))
 	return &ui.Page{Title: name, Parent: topicList,
-		Body: []ui.Component{subscriptions(r), charts, settings(topicARN(r), topicFields(r), a, nil),
+		Body: []ui.Component{subscriptions(r), charts, settings(*topicARN(r), topicFields(r), a, nil),
 			topicTags.Section(r, name, tags, err)},
 		Actions: []ui.Action{button(r, "Publish message", "/topics/publish", "sns:Publish").As(ui.Primary),
 			button(r, "Edit", "/topics/edit", "sns:SetTopicAttributes"),
@@ -116,8 +108,8 @@ func createTopicForm(*page.Request) (*ui.Page, error) {
 
 func createTopic(r *page.Request) (page.Outcome, error) {
 	name := r.Value("Name")
-	return page.Done(topicLink(name).URL, "Created the topic."), r.Do("sns:CreateTopic", "Name", name,
-		"Attributes.entry.1.key", "FifoTopic", "Attributes.entry.1.value", strconv.FormatBool(isFIFO(name)))
+	return page.Done(topicLink(name).URL, "Created the topic."), r.Exec(&wire.CreateTopicInput{Name: &name,
+		Attributes: map[string]string{"FifoTopic": strconv.FormatBool(isFIFO(name))}})
 }
 
 func editTopicForm(r *page.Request) (*ui.Page, error) {
@@ -127,7 +119,8 @@ func editTopicForm(r *page.Request) (*ui.Page, error) {
 
 func editTopic(r *page.Request) (page.Outcome, error) {
 	return page.Done(thisTopic(r).URL, "Saved the topic."), eachChange(r, editTopicForm, func(name, value string) error {
-		return r.Do("sns:SetTopicAttributes", "TopicArn", topicARN(r), "AttributeName", name, "AttributeValue", value)
+		return r.Exec(&wire.SetTopicAttributesInput{TopicArn: topicARN(r), AttributeName: &name,
+			AttributeValue: service.Optional(value)})
 	})
 }
 
@@ -137,16 +130,16 @@ func publishForm(r *page.Request) (*ui.Page, error) {
 }
 
 func publish(r *page.Request) (page.Outcome, error) {
-	return page.Done(thisTopic(r).URL, "Published the message."), r.Do("sns:Publish", "TopicArn", topicARN(r),
-		"Subject", r.Value("Subject"), "Message", r.Text("Body"), "MessageGroupId", r.Value("MessageGroupId"),
-		"MessageDeduplicationId", r.Value("MessageDeduplicationId"))
+	err := r.Exec(r.Bind(&wire.PublishInput{TopicArn: topicARN(r), Message: new(r.Text("Body"))},
+		"Subject", "MessageGroupId", "MessageDeduplicationId"))
+	return page.Done(thisTopic(r).URL, "Published the message."), err
 }
 
 func deleteTopicForm(r *page.Request) (*ui.Page, error) {
-	return confirmation("Delete", r.Value("name"), thisTopic(r), "sns:DeleteTopic",
-		"Its subscriptions and undelivered messages are deleted with it.")
+	return ui.Confirmation{Verb: "Delete", What: r.Value("name"), Parent: thisTopic(r), Permission: "sns:DeleteTopic",
+		Effect: "Its subscriptions and undelivered messages are deleted with it."}.Page(), nil
 }
 
 func deleteTopic(r *page.Request) (page.Outcome, error) {
-	return page.Done(topicList.URL, "Deleted the topic."), r.Do("sns:DeleteTopic", "TopicArn", topicARN(r))
+	return page.Done(topicList.URL, "Deleted the topic."), r.Exec(&wire.DeleteTopicInput{TopicArn: topicARN(r)})
 }

@@ -2,7 +2,6 @@ package metric
 
 import (
 	"slices"
-	"strconv"
 
 	"eucad/api/cloudwatch/wire"
 	"eucad/api/console/page"
@@ -29,11 +28,11 @@ func instanceOf(m *wire.Metric) string {
 	return ""
 }
 
-func describeNames(r *page.Request, filter string, values []string, limit int) ([]ec2.TagDescription, error) {
-	out, err := page.Call[ec2.DescribeTagsOutput](r, "ec2:DescribeTags", page.Members(page.Params(
-		"MaxResults", strconv.Itoa(limit), "Filter.1.Name", "resource-type", "Filter.1.Value.1", "instance",
-		"Filter.2.Name", "key", "Filter.2.Value.1", "Name", "Filter.3.Name", filter), "Filter.3.Value", values))
-	return query.Val(out).Tags, err
+func describeNames(r *page.Request, filter string, values []string, limit int64) ([]ec2.TagDescription, error) {
+	out, err := r.Call[ec2.DescribeTagsOutput](&ec2.DescribeTagsInput{MaxResults: &limit, Filters: []ec2.Filter{
+		{Name: new("resource-type"), Values: []string{"instance"}}, {Name: new("key"), Values: []string{"Name"}},
+		{Name: &filter, Values: values}}})
+	return out.Tags, err
 }
 
 // instancesNamed returns the IDs of the instances that have a name, which may have wildcards. An ID stands for itself.

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -13,7 +12,7 @@ import (
 	"eucad/api/console/chart"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
-	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // Register adds the pages.
@@ -61,37 +60,29 @@ func StatisticField(r *page.Request) ui.Field {
 
 // collect returns the first metrics that the URL selects, and whether there are more.
 func collect(r *page.Request) (all []wire.Metric, more bool, err error) {
-	name, value, _ := strings.Cut(r.Value("with"), "=")
-	in := page.Params("Namespace", r.Value("namespace"), "MetricName", r.Value("metric"),
-		"Dimensions.member.1.Name", name, "Dimensions.member.1.Value", value)
+	in := wire.ListMetricsInput{Namespace: r.Optional("namespace"), MetricName: r.Optional("metric")}
+	if name, value, _ := strings.Cut(r.Value("with"), "="); name != "" || value != "" {
+		in.Dimensions = []wire.DimensionFilter{{Name: &name, Value: service.Optional(value)}}
+	}
 	if r.Value("instance") == "" {
 		return listMetrics(r, in, nil)
 	}
 	ids, err := instancesNamed(r, r.Value("instance"))
-	member := "Dimensions.member.1"
-	if name != "" {
-		member = "Dimensions.member.2"
-	}
 	for i := 0; i < len(ids) && !more && err == nil; i++ {
-		in.Set(member+".Name", instanceDimension)
-		in.Set(member+".Value", ids[i])
-		all, more, err = listMetrics(r, maps.Clone(in), all)
+		one := in
+		one.Dimensions = append(slices.Clip(in.Dimensions),
+			wire.DimensionFilter{Name: new(instanceDimension), Value: &ids[i]})
+		all, more, err = listMetrics(r, one, all)
 		more = more || i+1 == maxNamesakes && len(ids) > maxNamesakes
 	}
 	return all, more, err
 }
 
 // listMetrics appends to all, up to about maxListed.
-func listMetrics(r *page.Request, in url.Values, all []wire.Metric) (_ []wire.Metric, more bool, _ error) {
-	for more = true; more && len(all) < maxListed; {
-		out, err := page.Call[wire.ListMetricsOutput](r, "cloudwatch:ListMetrics", in)
-		if err != nil {
-			return nil, false, err
-		}
-		all, more = append(all, out.Metrics...), out.NextToken != nil
-		in.Set("NextToken", query.Val(out.NextToken))
-	}
-	return all, more, nil
+func listMetrics(r *page.Request, in wire.ListMetricsInput, all []wire.Metric) (_ []wire.Metric, more bool, _ error) {
+	found, more, err := r.First(maxListed-len(all), &in,
+		func(out *wire.ListMetricsOutput) []wire.Metric { return out.Metrics })
+	return append(all, found...), more, err
 }
 
 func list(r *page.Request) (*ui.Page, error) {

@@ -36,11 +36,10 @@ func tagged(r *page.Request) (owners []Owner) {
 		return nil
 	}
 	ids := names(r)
-	out, _ := page.Call[wire.DescribeTagsOutput](r, "ec2:DescribeTags", page.Members(page.Params(
-		"Filter.1.Name", "key", "Filter.1.Value.1", stackIDTag, "Filter.1.Value.2", groupTag,
-		"Filter.2.Name", "resource-id"), "Filter.2.Value", ids))
+	out, _ := r.Call[wire.DescribeTagsOutput](&wire.DescribeTagsInput{Filters: []wire.Filter{
+		{Name: new("key"), Values: []string{stackIDTag, groupTag}}, {Name: new("resource-id"), Values: ids}}})
 	owners = make([]Owner, len(ids))
-	for _, t := range query.Val(out).Tags {
+	for _, t := range out.Tags {
 		if i := slices.Index(ids, query.Val(t.ResourceId)); i >= 0 {
 			owners[i].read(query.Val(t.Key), query.Val(t.Value))
 		}
@@ -67,12 +66,11 @@ func Converted(resourceType string, physicalID func(r *page.Request, name string
 
 // Find returns the stack that has a resource. It also finds those that get no tags from their stack.
 func Find(r *page.Request, resourceType, physicalID string) Owner {
-	const action = "cloudformation:DescribeStackResources"
-	if physicalID == "" || !r.May(action) {
+	if physicalID == "" || !r.May("cloudformation:DescribeStackResources") {
 		return Owner{}
 	}
-	out, _ := page.Call[cfn.DescribeStackResourcesOutput](r, action, page.Params("PhysicalResourceId", physicalID))
-	for _, x := range query.Val(out).StackResources {
+	out, _ := r.Call[cfn.DescribeStackResourcesOutput](&cfn.DescribeStackResourcesInput{PhysicalResourceId: &physicalID})
+	for _, x := range out.StackResources {
 		if query.Val(x.PhysicalResourceId) == physicalID && strings.HasPrefix(*x.ResourceType, resourceType) {
 			return Owner{Stack: *x.StackId}
 		}
