@@ -63,7 +63,7 @@ func postedClients(r *page.Request, lb Summary) (ranges []string, _ error) {
 		}
 	case choice != usualClients:
 	case lb.Scheme == "internal":
-		out, err := page.Call[ec2.DescribeVpcsOutput](r, "ec2:DescribeVpcs", page.Params("VpcId.1", lb.VpcID))
+		out, err := r.Call[ec2.DescribeVpcsOutput](&ec2.DescribeVpcsInput{VpcIds: []string{lb.VpcID}})
 		if err != nil {
 			return nil, page.InField("Clients", err)
 		}
@@ -86,15 +86,14 @@ func postedClients(r *page.Request, lb Summary) (ranges []string, _ error) {
 
 // allowClients admits the posted clients to a listener, and returns the load balancer's own security group. It
 // creates that if lb has none: a rule in a shared group would also open its other members.
-func allowClients(r *page.Request, done *undo, lb Summary, protocol, port string) (group string, _ error) {
+func allowClients(r *page.Request, lb Summary, protocol string, port int64) (group string, _ error) {
 	ranges, err := postedClients(r, lb)
 	if err != nil {
 		return "", err
 	}
 	name, description := "lb-"+Link(lb.Name).Text+"-", "Clients of the load balancer "+Link(lb.Name).Text
 	if len(lb.SecurityGroups) > 0 {
-		out, err := page.Call[ec2.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups",
-			page.Members(page.Params(), "GroupId", lb.SecurityGroups))
+		out, err := r.Call[ec2.DescribeSecurityGroupsOutput](&ec2.DescribeSecurityGroupsInput{GroupIds: lb.SecurityGroups})
 		if err != nil {
 			return "", err
 		}
@@ -104,39 +103,48 @@ func allowClients(r *page.Request, done *undo, lb Summary, protocol, port string
 			}
 		}
 	}
-	if group == "" {
-		out, err := page.Call[ec2.CreateSecurityGroupOutput](r, "ec2:CreateSecurityGroup", page.Params("VpcId", lb.VpcID,
-			"GroupName", name+strings.ToLower(rand.Text()[:6]), "GroupDescription", description))
-		if err != nil {
-			return "", err
-		}
-		group = *out.GroupId
-		done.add("The security group "+group, "ec2:DeleteSecurityGroup", page.Params("GroupId", group))
-		done = new(undo) // its rules are deleted with it
+	if group != "" {
+		return group, addRules(r, group, false, protocol, port, ranges...)
 	}
-	return group, addRules(r, done, group, protocol, port, ranges...)
+	out, err := r.Call[ec2.CreateSecurityGroupOutput](&ec2.CreateSecurityGroupInput{VpcId: &lb.VpcID,
+		GroupName: new(name + strings.ToLower(rand.Text()[:6])), Description: &description})
+	if err != nil {
+		return "", err
+	}
+	undoWith(r, ui.Resource(*out.GroupId), &ec2.DeleteSecurityGroupInput{GroupId: out.GroupId})
+	return *out.GroupId, addRules(r, *out.GroupId, true, protocol, port, ranges...)
+}
+
+// undoWith sends in if a later step of the form fails.
+func undoWith(r *page.Request, what ui.Value, in any) {
+	r.OnFailure(what, func() error { return r.Exec(in) })
 }
 
 // addRules allows traffic of a listener's protocol from ranges or groups. Rules that exist are no error.
-func addRules(r *page.Request, done *undo, group, protocol, port string, sources ...string) error {
+// A later failure revokes the new ones, unless the group is new too, and is deleted with them.
+func addRules(r *page.Request, group string, isNew bool, protocol string, port int64, sources ...string) error {
 	protocols := map[string][]string{"UDP": {"udp"}, "TCP_UDP": {"tcp", "udp"}}[protocol]
 	if protocols == nil {
 		protocols = []string{"tcp"}
 	}
 	for _, source := range sources {
-		member := "IpRanges.1.CidrIp"
-		if strings.HasPrefix(source, "sg-") {
-			member = "Groups.1.GroupId"
-		} else if strings.Contains(source, ":") {
-			member = "Ipv6Ranges.1.CidrIpv6"
+		var rule ec2.IpPermission
+		switch {
+		case strings.HasPrefix(source, "sg-"):
+			rule.UserIdGroupPairs = []ec2.UserIdGroupPair{{GroupId: &source}}
+		case strings.Contains(source, ":"):
+			rule.Ipv6Ranges = []ec2.Ipv6Range{{CidrIpv6: &source}}
+		default:
+			rule.IpRanges = []ec2.IpRange{{CidrIp: &source}}
 		}
 		for _, protocol := range protocols {
-			const rule = "IpPermissions.1."
-			params := page.Params("GroupId", group, rule+"IpProtocol", protocol, rule+"FromPort", port, rule+"ToPort", port,
-				rule+member, source)
-			if _, err := r.Query(authorize, params); err == nil {
-				done.add("The rule for port "+port+" in "+group, "ec2:RevokeSecurityGroupIngress", params)
-			} else if cloud.FaultCode(err) != duplicateRule {
+			rule.IpProtocol, rule.FromPort, rule.ToPort = &protocol, &port, &port
+			rules := []ec2.IpPermission{rule}
+			switch err := r.Exec(&ec2.AuthorizeSecurityGroupIngressInput{GroupId: &group, IpPermissions: rules}); {
+			case err == nil && !isNew:
+				undoWith(r, ui.Textf("The rule for port %d in %s", port, group),
+					&ec2.RevokeSecurityGroupIngressInput{GroupId: &group, IpPermissions: rules})
+			case err != nil && cloud.FaultCode(err) != duplicateRule:
 				return err
 			}
 		}
@@ -146,8 +154,8 @@ func addRules(r *page.Request, done *undo, group, protocol, port string, sources
 
 // allowTargets lets the load balancer's own security group reach instances. Those that share the group default with
 // it need no rule.
-func allowTargets(r *page.Request, done *undo, lb Summary, own, protocol, port string, ids []string) error {
-	instances, err := lookup.InstancesP(r, page.Members(page.Params(), "InstanceId", ids))
+func allowTargets(r *page.Request, lb Summary, own, protocol string, port int64, ids []string) error {
+	instances, err := lookup.Instances(r, ec2.DescribeInstancesInput{InstanceIds: ids})
 	if err != nil {
 		return err
 	}
@@ -162,7 +170,7 @@ func allowTargets(r *page.Request, done *undo, lb Summary, own, protocol, port s
 			continue
 		}
 		group := *i.SecurityGroups[0].GroupId
-		if err := addRules(r, done, group, protocol, port, own); err != nil {
+		if err := addRules(r, group, false, protocol, port, own); err != nil {
 			return err
 		}
 		opened[group] = true
@@ -176,7 +184,7 @@ func protocolOnPort(r *page.Request) (string, error) {
 		_, err := findClassicListener(r)
 		return "TCP", err
 	}
-	listeners, err := readListeners(r, "LoadBalancerArn", r.Value("name"))
+	listeners, err := listenersOf(r, r.Value("name"))
 	if err != nil {
 		return "", err
 	}
@@ -206,11 +214,9 @@ func allow(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	var done undo
-	group, err := allowClients(r, &done, lb, protocol, r.Value("port"))
+	group, err := allowClients(r, lb, protocol, query.Val(r.Int("port")))
 	if err == nil && !slices.Contains(lb.SecurityGroups, group) {
 		err = applyGroups(r, append(slices.Clip(lb.SecurityGroups), group))
 	}
-	return page.Done(Link(lb.Name).URL, "The security group %s now allows port %s.", group, r.Value("port")),
-		done.after(r, err)
+	return page.Done(Link(lb.Name).URL, "The security group %s now allows port %s.", group, r.Value("port")), err
 }

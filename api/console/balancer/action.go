@@ -3,15 +3,16 @@ package balancer
 import (
 	"cmp"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
+	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
 	"eucad/api/elbv2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 func showActions(actions []wire.Action) (list ui.Value) {
@@ -38,14 +39,17 @@ func showActions(actions []wire.Action) (list ui.Value) {
 // keepAction is the choice for an action that the fields cannot describe.
 const keepAction = "keep"
 
-// actionFields returns the fields of an action for a listener of a load balancer. Their names begin with member, and
-// they are filled in from the current action, if there is one.
-func actionFields(r *page.Request, member, balancerARN, protocol string, current ...wire.Action) []ui.Field {
+// actionType is the first of actionFields. The others are named like the members of a wire.Action.
+const actionType = "ActionType"
+
+// actionFields returns the fields of an action for a listener of a load balancer. They are filled in from the current
+// action, if there is one.
+func actionFields(r *page.Request, balancerARN, protocol string, current ...wire.Action) []ui.Field {
 	a := wire.Action{Type: new("forward")}
 	if len(current) > 0 {
 		a = current[0]
 	}
-	kind := ui.Field{Name: member + "Type", Label: "Action", Type: ui.Select, Value: *a.Type,
+	kind := ui.Field{Name: actionType, Label: "Action", Type: ui.Select, Value: *a.Type,
 		Options: []ui.Option{{Value: "forward", Label: "Forward to a target group"}}}
 	if isHTTP(protocol) {
 		kind.Options = append(kind.Options, ui.Option{Value: "redirect", Label: "Redirect"},
@@ -59,9 +63,9 @@ func actionFields(r *page.Request, member, balancerARN, protocol string, current
 	case keepAction:
 		return []ui.Field{kind}
 	case "redirect":
-		return append([]ui.Field{kind}, redirectFields(member+"RedirectConfig.", a.RedirectConfig)...)
+		return append([]ui.Field{kind}, redirectFields(a.RedirectConfig)...)
 	case "fixed-response":
-		member += "FixedResponseConfig."
+		const member = "FixedResponseConfig."
 		c := cmp.Or(a.FixedResponseConfig, &wire.FixedResponseActionConfig{StatusCode: new("503")})
 		status := with(number(member+"StatusCode", "Status", 0), c.StatusCode)
 		status.Causes = []string{"StatusCode"}
@@ -70,7 +74,7 @@ func actionFields(r *page.Request, member, balancerARN, protocol string, current
 			{Name: member + "MessageBody", Label: "Body", Type: ui.TextArea, Value: query.Val(c.MessageBody),
 				Causes: []string{"MessageBody"}}}
 	}
-	group := ui.Field{Name: member + "TargetGroupArn", Label: "Target group", Required: true,
+	group := ui.Field{Name: "TargetGroupArn", Label: "Target group", Required: true,
 		Value: query.Val(a.TargetGroupArn), Causes: []string{"target group"},
 		Help: "Create one on the page Target groups, in the load balancer's VPC."}
 	return []ui.Field{kind, groupChoice(r, group, protocol, func(g *wire.TargetGroup) bool {
@@ -91,7 +95,8 @@ func groupChoice(r *page.Request, f ui.Field, protocol string, usable func(*wire
 	})
 }
 
-func redirectFields(member string, c *wire.RedirectActionConfig) []ui.Field {
+func redirectFields(c *wire.RedirectActionConfig) []ui.Field {
+	const member = "RedirectConfig."
 	const same = "Leave it empty to keep the request's."
 	c = cmp.Or(c, &wire.RedirectActionConfig{Port: new("443"), Query: new("#{query}")})
 	return []ui.Field{with(choice(member+"Protocol", "New protocol", "HTTPS", "HTTP"), c.Protocol),
@@ -114,44 +119,48 @@ func with(f ui.Field, stored *string) ui.Field {
 	return f
 }
 
-// postedAction is posted for actionFields.
-func postedAction(r *page.Request, fields []ui.Field, pairs ...string) url.Values {
-	if r.Value(fields[0].Name) == keepAction {
-		return page.Params(pairs...)
+// postedAction returns the action in the fields of actionFields, or nil if the current one is kept.
+func postedAction(r *page.Request, fields []ui.Field) []wire.Action {
+	if r.Value(actionType) == keepAction {
+		return nil
 	}
-	params := posted(r, fields, pairs...)
+	a := bind(r, &wire.Action{Type: r.Optional(actionType)}, fields[1:])
 	for _, f := range fields {
-		if strings.HasSuffix(f.Name, ".Query") && r.PostForm.Has(f.Name) { // an empty one drops the request's
-			params.Set(f.Name, r.Value(f.Name))
+		switch {
+		case f.Name == "RedirectConfig.Query" && a.RedirectConfig != nil: // an empty one drops the request's
+			a.RedirectConfig.Query = new(r.Value(f.Name))
+		case f.Name == "FixedResponseConfig.MessageBody" && a.FixedResponseConfig != nil:
+			a.FixedResponseConfig.MessageBody = service.Optional(textfield.Value(r, f.Name, f.Value))
 		}
 	}
-	return params
+	return []wire.Action{*a}
 }
 
 // listenerAction returns actionFields for a rule of the page's listener.
 func listenerAction(r *page.Request, current ...wire.Action) ([]ui.Field, error) {
-	l, err := named(r, readListeners, "ListenerArns.1")
+	l, err := named(r, readListeners)
 	if err != nil {
 		return nil, err
 	}
-	return actionFields(r, "Actions.1.", *l.LoadBalancerArn, *l.Protocol, current...), nil
+	return actionFields(r, *l.LoadBalancerArn, *l.Protocol, current...), nil
 }
 
 func defaultActionForm(r *page.Request) (*ui.Page, error) {
-	l, err := named(r, readListeners, "ListenerArns.1")
+	l, err := named(r, readListeners)
 	if err != nil {
 		return nil, err
 	}
 	return &ui.Page{Title: "Edit default action", Parent: Link(r.Value("name")),
 		Intro: "The new action applies at once to all traffic that no rule matches.",
 		Form: &ui.Form{Submit: "Save", Permission: prefix + "ModifyListener", Dynamic: true,
-			Fields: actionFields(r, "DefaultActions.1.", *l.LoadBalancerArn, *l.Protocol, l.DefaultActions...)}}, nil
+			Fields: actionFields(r, *l.LoadBalancerArn, *l.Protocol, l.DefaultActions...)}}, nil
 }
 
 func setDefaultAction(r *page.Request) (page.Outcome, error) {
 	p, err := defaultActionForm(r)
 	if err == nil {
-		_, err = r.Query("elbv2:ModifyListener", postedAction(r, p.Form.Fields, "ListenerArn", r.Value("name")))
+		err = r.Exec(
+			&wire.ModifyListenerInput{ListenerArn: r.Optional("name"), DefaultActions: postedAction(r, p.Form.Fields)})
 	}
 	return page.Done(Link(r.Value("name")).URL, "Saved the default action."), err
 }

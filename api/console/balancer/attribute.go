@@ -10,6 +10,7 @@ import (
 	classic "eucad/api/elb/wire"
 	"eucad/api/elbv2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // An attribute is one that people change. The API has more, most of which accept only their default.
@@ -74,21 +75,21 @@ var classicAttributes = []attribute{
 
 // attributes are those of a load balancer or a target group.
 type attributes struct {
-	known            []attribute
-	values           map[string]string
-	action, argument string // that modifies them, and that names the resource
-	list             ui.Value
+	known  []attribute
+	values map[string]string
+	action string // that modifies them
+	list   ui.Value
 }
 
 // readAttributes returns those of the page's resource.
 func readAttributes(r *page.Request) (a attributes, _ error) {
 	name := r.Value("name")
-	a = attributes{balancerAttributes, map[string]string{}, "ModifyLoadBalancerAttributes", "LoadBalancerArn", balancers}
+	a = attributes{balancerAttributes, map[string]string{}, "ModifyLoadBalancerAttributes", balancers}
 	switch {
 	case isClassic(name):
-		a.known, a.argument = classicAttributes, "LoadBalancerName"
-		out, err := page.Call[classic.DescribeLoadBalancerAttributesOutput](r, "elb:DescribeLoadBalancerAttributes",
-			page.Params(a.argument, name))
+		a.known = classicAttributes
+		out, err := r.Call[classic.DescribeLoadBalancerAttributesOutput](
+			&classic.DescribeLoadBalancerAttributesInput{LoadBalancerName: &name})
 		if err != nil {
 			return a, err
 		}
@@ -100,17 +101,17 @@ func readAttributes(r *page.Request) (a attributes, _ error) {
 		}
 		return a, nil
 	case isGroup(name):
-		a.known, a.action, a.argument, a.list = groupAttributes, "ModifyTargetGroupAttributes", "TargetGroupArn", groups
-		out, err := page.Call[wire.DescribeTargetGroupAttributesOutput](r, "elbv2:DescribeTargetGroupAttributes",
-			page.Params(a.argument, name))
-		for _, pair := range query.Val(out).Attributes {
+		a.known, a.action, a.list = groupAttributes, "ModifyTargetGroupAttributes", groups
+		out, err := r.Call[wire.DescribeTargetGroupAttributesOutput](
+			&wire.DescribeTargetGroupAttributesInput{TargetGroupArn: &name})
+		for _, pair := range out.Attributes {
 			a.values[*pair.Key] = query.Val(pair.Value)
 		}
 		return a, err
 	}
-	out, err := page.Call[wire.DescribeLoadBalancerAttributesOutput](r, "elbv2:DescribeLoadBalancerAttributes",
-		page.Params(a.argument, name))
-	for _, pair := range query.Val(out).Attributes {
+	out, err := r.Call[wire.DescribeLoadBalancerAttributesOutput](
+		&wire.DescribeLoadBalancerAttributesInput{LoadBalancerArn: &name})
+	for _, pair := range out.Attributes {
 		a.values[*pair.Key] = query.Val(pair.Value)
 	}
 	return a, err
@@ -184,17 +185,33 @@ func setAttributes(r *page.Request) (page.Outcome, error) {
 		}
 	}
 	name := r.Value("name")
-	params, n := page.Params(a.argument, name), 0
+	return page.Done(Link(name).URL, "Saved the attributes."), r.Exec(a.input(r, name))
+}
+
+// input returns the input that saves a.values.
+func (a attributes) input(r *page.Request, name string) any {
+	if isClassic(name) {
+		return &classic.ModifyLoadBalancerAttributesInput{LoadBalancerName: &name, LoadBalancerAttributes: a.classic(r)}
+	}
+	var pairs []wire.LoadBalancerAttribute
 	for _, k := range a.known {
-		switch value, exists := a.values[k.key]; {
-		case isClassic(name) && value != "":
-			params.Set("LoadBalancerAttributes."+k.key, value)
-		case !isClassic(name) && exists:
-			n++
-			params.Set(fmt.Sprintf("Attributes.%d.Key", n), k.key)
-			params.Set(fmt.Sprintf("Attributes.%d.Value", n), value)
+		if value, exists := a.values[k.key]; exists {
+			pairs = append(pairs, wire.LoadBalancerAttribute{Key: &k.key, Value: &value})
 		}
 	}
-	_, err = r.Query(either(name, "elb:", "elbv2:")+a.action, params)
-	return page.Done(Link(name).URL, "Saved the attributes."), err
+	if !isGroup(name) {
+		return &wire.ModifyLoadBalancerAttributesInput{LoadBalancerArn: &name, Attributes: pairs}
+	}
+	return &wire.ModifyTargetGroupAttributesInput{TargetGroupArn: &name, Attributes: service.Convert(pairs,
+		func(p *wire.LoadBalancerAttribute) wire.TargetGroupAttribute { return wire.TargetGroupAttribute(*p) })}
+}
+
+// classic binds a.values, which also has those that the form has hidden.
+func (a attributes) classic(r *page.Request) *classic.LoadBalancerAttributes {
+	in := new(classic.LoadBalancerAttributes)
+	for _, k := range a.known {
+		r.Form.Set(k.key, a.values[k.key])
+		r.Bind(in, k.key)
+	}
+	return in
 }

@@ -4,16 +4,15 @@
 package balancer
 
 import (
+	"cmp"
 	"context"
-	"net/url"
 	"strings"
 
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
-	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
-	"eucad/api/protocol"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store/module/elb"
 )
 
@@ -81,8 +80,8 @@ func isClassic(name string) bool { return !strings.HasPrefix(name, "arn:") }
 
 func isGroup(name string) bool { return strings.Contains(name, ":targetgroup/") }
 
-// either returns the first text for a Classic Load Balancer, and otherwise the second.
-func either(name, classic, other string) string {
+// either returns the first value for a Classic Load Balancer, and otherwise the second.
+func either[T any](name string, classic, other T) T {
 	if isClassic(name) {
 		return classic
 	}
@@ -113,43 +112,24 @@ func buttonFor(r *page.Request, name, label, path, action string, pairs ...strin
 	return r.Action(label, page.URL(path, append(pairs, "name", name)...), prefix+action)
 }
 
-// confirmation returns a page that asks before it removes the page's resource, or a part of it.
-func confirmation(r *page.Request, title, effect, action string) (*ui.Page, error) {
-	verb, _, _ := strings.Cut(title, " ")
-	return &ui.Page{Title: title, Parent: Link(r.Value("name")), Intro: effect,
-		Form: &ui.Form{Submit: verb, Danger: true, Permission: prefix + action}}, nil
+// bind is page.Request.Bind for fields that are named like the members of in.
+func bind[In any](r *page.Request, in *In, fields []ui.Field) *In {
+	return r.Bind(in, service.Convert(fields, func(f *ui.Field) string { return f.Name })...)
 }
 
-// posted returns the values of fields that are named like the API's parameters, and further pairs.
-func posted(r *page.Request, fields []ui.Field, pairs ...string) url.Values {
-	for _, f := range fields {
-		pairs = append(pairs, f.Name, textfield.Value(r, f.Name, f.Value))
-	}
-	return page.Params(pairs...)
+// execEither sends the first input for a Classic Load Balancer, and otherwise the second.
+func execEither(r *page.Request, name string, classic, other any) error {
+	return r.Exec(either(name, classic, other))
 }
 
-// describe returns the items on all pages of an action's answer.
-func describe[Out, T any](r *page.Request, action string, items func(*Out) []T, pairs ...string) (all []T, _ error) {
-	for params := page.Params(pairs...); ; {
-		out, err := page.Call[Out](r, action, params)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, items(out)...)
-		if params.Set("Marker", query.Val(*protocol.Member[string](out, "page-token"))); params.Get("Marker") == "" {
-			return all, nil
-		}
-	}
-}
-
-// named returns the page's resource, which read finds by a parameter.
-func named[T any](r *page.Request, read func(*page.Request, ...string) ([]T, error), parameter string) (*T, error) {
-	all, err := read(r, parameter, r.Value("name"))
-	switch {
-	case r.Value("name") == "", err == nil && len(all) == 0:
+// named returns the page's resource, which read finds by its name or its ARN.
+func named[T any](r *page.Request, read func(*page.Request, ...string) ([]T, error)) (*T, error) {
+	if r.Value("name") == "" {
 		return nil, page.ErrNotFound
-	case err != nil:
-		return nil, err
+	}
+	all, err := read(r, r.Value("name"))
+	if len(all) == 0 {
+		return nil, cmp.Or(err, page.ErrNotFound)
 	}
 	return &all[0], nil
 }

@@ -25,13 +25,13 @@ func checkForm(r *page.Request, fields []ui.Field, action string) *ui.Page {
 		Form: &ui.Form{Submit: "Save", Permission: prefix + action, Dynamic: true, Fields: fields}}
 }
 
-// saveCheck passes the fields of a form to an action, which names the page's resource in a parameter.
-func saveCheck(r *page.Request, form page.Builder, action, parameter string) (page.Outcome, error) {
+// saveCheck sends the input that input makes from the fields of a form.
+func saveCheck(r *page.Request, form page.Builder, input func([]ui.Field) any) (page.Outcome, error) {
 	p, err := form(r)
-	if err == nil {
-		_, err = r.Query(action, posted(r, p.Form.Fields, parameter, r.Value("name")))
+	if err != nil {
+		return page.Outcome{}, err
 	}
-	return page.Done(Link(r.Value("name")).URL, "Saved the health check."), err
+	return page.Done(Link(r.Value("name")).URL, "Saved the health check."), r.Exec(input(p.Form.Fields))
 }
 
 // groupCheckFields returns the fields that a check with a protocol has, filled in from g.
@@ -62,7 +62,7 @@ func groupCheckFields(g *wire.TargetGroup, protocol string) []ui.Field {
 }
 
 func groupCheckForm(r *page.Request) (*ui.Page, error) {
-	g, err := named(r, Groups, "TargetGroupArns.1")
+	g, err := named(r, readGroups)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,9 @@ func groupCheckForm(r *page.Request) (*ui.Page, error) {
 }
 
 func setGroupCheck(r *page.Request) (page.Outcome, error) {
-	return saveCheck(r, groupCheckForm, "elbv2:ModifyTargetGroup", "TargetGroupArn")
+	return saveCheck(r, groupCheckForm, func(fields []ui.Field) any {
+		return bind(r, &wire.ModifyTargetGroupInput{TargetGroupArn: r.Optional("name")}, fields)
+	})
 }
 
 func classicCheckFields(c *classic.HealthCheck) []ui.Field {
@@ -86,7 +88,7 @@ func classicCheckFields(c *classic.HealthCheck) []ui.Field {
 }
 
 func classicCheckForm(r *page.Request) (*ui.Page, error) {
-	lb, err := named(r, readClassic, "LoadBalancerNames.1")
+	lb, err := named(r, readClassic)
 	if err != nil {
 		return nil, err
 	}
@@ -94,5 +96,7 @@ func classicCheckForm(r *page.Request) (*ui.Page, error) {
 }
 
 func setClassicCheck(r *page.Request) (page.Outcome, error) {
-	return saveCheck(r, classicCheckForm, "elb:ConfigureHealthCheck", "LoadBalancerName")
+	return saveCheck(r, classicCheckForm, func(fields []ui.Field) any {
+		return bind(r, &classic.ConfigureHealthCheckInput{LoadBalancerName: r.Optional("name")}, fields)
+	})
 }

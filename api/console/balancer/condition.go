@@ -1,8 +1,6 @@
 package balancer
 
 import (
-	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -39,13 +37,13 @@ func showConditions(conditions []wire.RuleCondition) (list ui.Value) {
 	return list
 }
 
-var conditionKinds = [...]struct{ field, config, label, example string }{
-	{"host-header", "HostHeaderConfig", "Hosts", "example.com *.example.com"},
-	{"path-pattern", "PathPatternConfig", "Paths", "/api/*"},
-	{"http-request-method", "HttpRequestMethodConfig", "Methods", "GET HEAD"},
-	{"source-ip", "SourceIpConfig", "Source ranges", "10.0.0.0/8"},
-	{"query-string", "QueryStringConfig", "Query parameters", "version=2"},
-	{"http-header", "HttpHeaderConfig", "Header and its values", "User-Agent: *Firefox*"},
+var conditionKinds = [...]struct{ field, label, example string }{
+	{"host-header", "Hosts", "example.com *.example.com"},
+	{"path-pattern", "Paths", "/api/*"},
+	{"http-request-method", "Methods", "GET HEAD"},
+	{"source-ip", "Source ranges", "10.0.0.0/8"},
+	{"query-string", "Query parameters", "version=2"},
+	{"http-header", "Header and its values", "User-Agent: *Firefox*"},
 }
 
 // conditionFields returns a field for each kind of condition, filled in from conditionTexts.
@@ -57,7 +55,7 @@ func conditionFields(texts map[string]string) (fields []ui.Field) {
 	return fields
 }
 
-// conditionTexts returns conditions as addConditions reads them, by field. It fails for regular expressions, values
+// conditionTexts returns conditions as parseCondition reads them, by field. It fails for regular expressions, values
 // with spaces, and several conditions of one kind.
 func conditionTexts(conditions []wire.RuleCondition) (texts map[string]string, ok bool) {
 	texts = map[string]string{}
@@ -88,30 +86,39 @@ func conditionTexts(conditions []wire.RuleCondition) (texts map[string]string, o
 }
 
 // addConditions adds those of the posted form to params.
-func addConditions(r *page.Request, params url.Values) error {
-	found := false
-	for i, k := range conditionKinds {
-		entered, member := r.Value(k.field), fmt.Sprintf("Conditions.%d.", i+1)
-		if entered == "" {
-			continue
-		}
-		params.Set(member+"Field", k.field)
-		switch found, member = true, member+k.config; k.field {
-		case "query-string":
-			for j, pair := range strings.Fields(entered) {
-				at := strings.IndexByte(pair, '=') // without one, it is the value of any key
-				params.Set(fmt.Sprintf("%s.Values.%d.Key", member, j+1), pair[:max(at, 0)])
-				params.Set(fmt.Sprintf("%s.Values.%d.Value", member, j+1), pair[at+1:])
-			}
-		case "http-header":
-			name, values, _ := strings.Cut(entered, ":")
-			page.Members(params, member+".Values", strings.Fields(values)).Set(member+".HttpHeaderName", name)
-		default:
-			page.Members(params, member+".Values", strings.Fields(entered))
+func postedConditions(r *page.Request) (all []wire.RuleCondition, _ error) {
+	for _, k := range conditionKinds {
+		if entered := r.Value(k.field); entered != "" {
+			all = append(all, parseCondition(k.field, entered))
 		}
 	}
-	if !found {
-		return page.Invalid(conditionKinds[0].field, "Fill in at least one condition.")
+	if all == nil {
+		return nil, page.Invalid(conditionKinds[0].field, "Fill in at least one condition.")
 	}
-	return nil
+	return all, nil
+}
+
+func parseCondition(field, text string) wire.RuleCondition {
+	c, values := wire.RuleCondition{Field: &field}, strings.Fields(text)
+	switch field {
+	case "host-header":
+		c.HostHeaderConfig = &wire.HostHeaderConditionConfig{Values: values}
+	case "path-pattern":
+		c.PathPatternConfig = &wire.PathPatternConditionConfig{Values: values}
+	case "http-request-method":
+		c.HttpRequestMethodConfig = &wire.HttpRequestMethodConditionConfig{Values: values}
+	case "source-ip":
+		c.SourceIpConfig = &wire.SourceIpConditionConfig{Values: values}
+	case "query-string":
+		c.QueryStringConfig = new(wire.QueryStringConditionConfig)
+		for _, pair := range values {
+			at := strings.IndexByte(pair, '=') // without one, it is the value of any key
+			c.QueryStringConfig.Values = append(c.QueryStringConfig.Values,
+				wire.QueryStringKeyValuePair{Key: new(pair[:max(at, 0)]), Value: new(pair[at+1:])})
+		}
+	case "http-header":
+		name, rest, _ := strings.Cut(text, ":")
+		c.HttpHeaderConfig = &wire.HttpHeaderConditionConfig{HttpHeaderName: &name, Values: strings.Fields(rest)}
+	}
+	return c
 }

@@ -109,5 +109,5 @@ func typedIDs(f ui.Field, err error) ui.Field {
 
 // words returns what is checked in a field, or typed into it.
 func words(r *page.Request, field string) []string {
-	return strings.Fields(strings.Join(r.Values(field), " "))
+	return slices.Collect(strings.FieldsSeq(strings.Join(r.Values(field), " "))) // nil for none, which calls leave out
 }

@@ -43,7 +43,7 @@ func (s Sources) frame(
 }
 
 func (s Sources) detail(r *page.Request) (*ui.Page, error) {
-	lb, err := named(r, readBalancers, "LoadBalancerArns.1")
+	lb, err := named(r, readBalancers)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func (s Sources) detail(r *page.Request) (*ui.Page, error) {
 }
 
 func (s Sources) classicDetail(r *page.Request) (*ui.Page, error) {
-	lb, err := named(r, readClassic, "LoadBalancerNames.1")
+	lb, err := named(r, readClassic)
 	if err != nil {
 		return nil, err
 	}

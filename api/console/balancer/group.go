@@ -10,17 +10,17 @@ import (
 	"eucad/api/query"
 )
 
-// Groups calls DescribeTargetGroups with pairs of names and values.
-func Groups(r *page.Request, pairs ...string) ([]wire.TargetGroup, error) {
-	return describe(r, "elbv2:DescribeTargetGroups",
-		func(out *wire.DescribeTargetGroupsOutput) []wire.TargetGroup { return out.TargetGroups }, pairs...)
+// readGroups returns some target groups, or all.
+func readGroups(r *page.Request, arns ...string) ([]wire.TargetGroup, error) {
+	return r.All(&wire.DescribeTargetGroupsInput{TargetGroupArns: arns},
+		func(out *wire.DescribeTargetGroupsOutput) []wire.TargetGroup { return out.TargetGroups })
 }
 
 // AllGroups returns the account's target groups.
 func AllGroups(r *page.Request) ([]wire.TargetGroup, error) {
 	return page.Items(r, page.Collection[wire.TargetGroup]{Name: "target groups", Table: "elb_target_group",
 		Key:  func(x *wire.TargetGroup) (id, order string) { return *x.TargetGroupArn, "" },
-		List: func([]string) ([]wire.TargetGroup, error) { return Groups(r) }})
+		List: func([]string) ([]wire.TargetGroup, error) { return readGroups(r) }})
 }
 
 func (s Sources) groupList(r *page.Request) (*ui.Page, error) {
@@ -42,7 +42,7 @@ func (s Sources) groupList(r *page.Request) (*ui.Page, error) {
 }
 
 func (s Sources) groupDetail(r *page.Request) (*ui.Page, error) {
-	g, err := named(r, Groups, "TargetGroupArns.1")
+	g, err := named(r, readGroups)
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func createGroup(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	out, err := page.Call[wire.CreateTargetGroupOutput](r, "elbv2:CreateTargetGroup", posted(r, fields))
+	out, err := r.Call[wire.CreateTargetGroupOutput](bind(r, &wire.CreateTargetGroupInput{}, fields))
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -96,11 +96,14 @@ func createGroup(r *page.Request) (page.Outcome, error) {
 }
 
 func deleteGroupForm(r *page.Request) (*ui.Page, error) {
-	return confirmation(r, "Delete the target group "+Link(r.Value("name")).Text+"?",
-		"Its instances are kept. A group cannot be deleted while a listener or a rule forwards to it.", "DeleteTargetGroup")
+	link := Link(r.Value("name"))
+	return ui.Confirmation{Verb: "Delete", What: "the target group " + link.Text, Parent: link,
+		Permission: prefix + "DeleteTargetGroup",
+		Effect:     "Its instances are kept. A group cannot be deleted while a listener or a rule forwards to it."}.Page(), nil
 }
 
 func deleteGroup(r *page.Request) (page.Outcome, error) {
 	arn := r.Value("name")
-	return page.Done(groups.URL, "Deleted %s.", Link(arn).Text), r.Do("elbv2:DeleteTargetGroup", "TargetGroupArn", arn)
+	return page.Done(groups.URL, "Deleted %s.", Link(arn).Text),
+		r.Exec(&wire.DeleteTargetGroupInput{TargetGroupArn: &arn})
 }

@@ -8,6 +8,7 @@ import (
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	ec2 "eucad/api/ec2/wire"
 	classic "eucad/api/elb/wire"
 	"eucad/api/elbv2/wire"
 	"eucad/api/query"
@@ -19,8 +20,7 @@ import (
 func (s Sources) targetSection(r *page.Request, arn string) ui.Section {
 	t := ui.Table{Label: "Targets", Columns: []string{"Target", "Port", "Health", "Reason", ""},
 		Empty: ui.Empty{Text: "No targets."}}
-	out, err := page.Call[wire.DescribeTargetHealthOutput](r, "elbv2:DescribeTargetHealth",
-		page.Params("TargetGroupArn", arn))
+	out, err := r.Call[wire.DescribeTargetHealthOutput](&wire.DescribeTargetHealthInput{TargetGroupArn: &arn})
 	if err != nil {
 		return section(t, err)
 	}
@@ -40,8 +40,8 @@ func (s Sources) targetSection(r *page.Request, arn string) ui.Section {
 func (s Sources) instanceSection(r *page.Request, lb Summary) ui.Section {
 	t := ui.Table{Label: "Instances", Columns: []string{"Instance", "Health", "Reason", ""},
 		Empty: ui.Empty{Text: "No instances."}}
-	out, err := page.Call[classic.DescribeInstanceHealthOutput](r, "elb:DescribeInstanceHealth",
-		page.Params("LoadBalancerName", lb.Name))
+	out, err := r.Call[classic.DescribeInstanceHealthOutput](
+		&classic.DescribeInstanceHealthInput{LoadBalancerName: &lb.Name})
 	if err != nil {
 		return section(t, err)
 	}
@@ -118,16 +118,16 @@ func (all *reasons) block(b elb.Block) ui.Value {
 // mayDescribe asks EC2, which also hides the resources of a peered VPC's owner.
 func (all *reasons) mayDescribe(id string) bool {
 	if _, asked := all.visible[id]; !asked {
-		action, parameter := "ec2:DescribeVpcs", "VpcId.1"
+		action, in := "ec2:DescribeVpcs", any(&ec2.DescribeVpcsInput{VpcIds: []string{id}})
 		switch kind, _, _ := strings.Cut(id, "-"); kind {
 		case "sg":
-			action, parameter = "ec2:DescribeSecurityGroups", "GroupId.1"
+			action, in = "ec2:DescribeSecurityGroups", &ec2.DescribeSecurityGroupsInput{GroupIds: []string{id}}
 		case "subnet":
-			action, parameter = "ec2:DescribeRouteTables", "" // the text names its table
+			action, in = "ec2:DescribeRouteTables", nil // the text names its table
 		case "acl":
-			action, parameter = "ec2:DescribeNetworkAcls", "NetworkAclId.1"
+			action, in = "ec2:DescribeNetworkAcls", &ec2.DescribeNetworkAclsInput{NetworkAclIds: []string{id}}
 		}
-		all.visible[id] = all.r.May(action) && (parameter == "" || all.r.Do(action, parameter, id) == nil)
+		all.visible[id] = all.r.May(action) && (in == nil || all.r.Exec(in) == nil)
 	}
 	return all.visible[id]
 }

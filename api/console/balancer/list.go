@@ -22,16 +22,16 @@ type Summary struct {
 	created            time.Time
 }
 
-func readBalancers(r *page.Request, pairs ...string) ([]wire.LoadBalancer, error) {
-	return describe(r, "elbv2:DescribeLoadBalancers",
-		func(out *wire.DescribeLoadBalancersOutput) []wire.LoadBalancer { return out.LoadBalancers }, pairs...)
+func readBalancers(r *page.Request, arns ...string) ([]wire.LoadBalancer, error) {
+	return r.All(&wire.DescribeLoadBalancersInput{LoadBalancerArns: arns},
+		func(out *wire.DescribeLoadBalancersOutput) []wire.LoadBalancer { return out.LoadBalancers })
 }
 
-func readClassic(r *page.Request, pairs ...string) ([]classic.LoadBalancerDescription, error) {
-	return describe(r, "elb:DescribeLoadBalancers",
+func readClassic(r *page.Request, names ...string) ([]classic.LoadBalancerDescription, error) {
+	return r.All(&classic.DescribeLoadBalancersInput{LoadBalancerNames: names},
 		func(out *classic.DescribeLoadBalancersOutput) []classic.LoadBalancerDescription {
 			return out.LoadBalancerDescriptions
-		}, pairs...)
+		})
 }
 
 func summarize(lb *wire.LoadBalancer) Summary {
@@ -67,13 +67,13 @@ func state(name string) ui.Value {
 // load returns the page's load balancer.
 func load(r *page.Request) (Summary, error) {
 	if isClassic(r.Value("name")) {
-		lb, err := named(r, readClassic, "LoadBalancerNames.1")
+		lb, err := named(r, readClassic)
 		if err != nil {
 			return Summary{}, err
 		}
 		return summarizeClassic(r, lb), nil
 	}
-	lb, err := named(r, readBalancers, "LoadBalancerArns.1")
+	lb, err := named(r, readBalancers)
 	if err != nil {
 		return Summary{}, err
 	}

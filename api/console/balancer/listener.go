@@ -18,9 +18,14 @@ import (
 	"eucad/store/module/elb"
 )
 
-func readListeners(r *page.Request, pairs ...string) ([]wire.Listener, error) {
-	return describe(r, "elbv2:DescribeListeners",
-		func(out *wire.DescribeListenersOutput) []wire.Listener { return out.Listeners }, pairs...)
+func listenersIn(out *wire.DescribeListenersOutput) []wire.Listener { return out.Listeners }
+
+func readListeners(r *page.Request, arns ...string) ([]wire.Listener, error) {
+	return r.All(&wire.DescribeListenersInput{ListenerArns: arns}, listenersIn)
+}
+
+func listenersOf(r *page.Request, balancerARN string) ([]wire.Listener, error) {
+	return r.All(&wire.DescribeListenersInput{LoadBalancerArn: &balancerARN}, listenersIn)
 }
 
 func choice(name, label string, values ...string) ui.Field {
@@ -48,7 +53,7 @@ func certificateField(r *page.Request, name string) ui.Field {
 				options = append(options, ui.Option{Value: c.ARN, Label: c.Link().Text + " (…" + c.ARN[len(c.ARN)-8:] + ")"})
 			}
 		}
-		uploaded, err2 := describe(r, "iam:ListServerCertificates",
+		uploaded, err2 := r.All(&iam.ListServerCertificatesInput{},
 			func(out *iam.ListServerCertificatesOutput) []iam.ServerCertificateMetadata {
 				return out.ServerCertificateMetadataList
 			})
@@ -66,23 +71,31 @@ func certificateField(r *page.Request, name string) ui.Field {
 
 // classicListenerFields returns the fields of a listener, filled in from l.
 func classicListenerFields(r *page.Request, l *classic.Listener) []ui.Field {
-	protocol := with(choice("Listeners.1.Protocol", "Protocol", "HTTP", "HTTPS", "TCP", "SSL"), l.Protocol)
+	protocol := with(choice("Listener.Protocol", "Protocol", "HTTP", "HTTPS", "TCP", "SSL"), l.Protocol)
 	chosen := lookup.Entered(r, protocol)
-	backend := choice("Listeners.1.InstanceProtocol", "Instance protocol", "TCP", "SSL")
+	backend := choice("Listener.InstanceProtocol", "Instance protocol", "TCP", "SSL")
 	if isHTTP(chosen) {
 		backend = choice(backend.Name, backend.Label, "HTTP", "HTTPS")
 	}
 	if backend.Offers(query.Val(l.InstanceProtocol)) {
 		backend.Value = *l.InstanceProtocol
 	}
-	port := number("Listeners.1.InstancePort", "Instance port", cmp.Or(query.Val(l.InstancePort), 80))
+	port := number("Listener.InstancePort", "Instance port", cmp.Or(query.Val(l.InstancePort), 80))
 	port.Causes = []string{"instancePort'"}
-	fields := []ui.Field{protocol, portField("Listeners.1.LoadBalancerPort", l.LoadBalancerPort), backend, port}
+	fields := []ui.Field{protocol, portField("Listener.LoadBalancerPort", l.LoadBalancerPort), backend, port}
 	if chosen == "HTTPS" || chosen == "SSL" {
-		fields = append(fields, with(certificateField(r, "Listeners.1.SSLCertificateId"), l.SSLCertificateId))
+		fields = append(fields, with(certificateField(r, "Listener.SSLCertificateId"), l.SSLCertificateId))
 	}
 	return fields
 }
+
+// postedClassicListener returns the one listener in classicListenerFields.
+func postedClassicListener(r *page.Request) []classic.Listener {
+	d := bind(r, &classic.ListenerDescription{}, classicListenerFields(r, &classic.Listener{}))
+	return []classic.Listener{query.Val(d.Listener)}
+}
+
+func isSecure(protocol string) bool { return protocol == "HTTPS" || protocol == "TLS" }
 
 func isHTTP(protocol string) bool { return protocol == "HTTP" || protocol == "HTTPS" }
 
@@ -97,7 +110,7 @@ func protocolField(kind balancer.Kind) ui.Field {
 // portFields returns the fields that follow a listener's protocol, filled in from l.
 func portFields(r *page.Request, protocol string, l *wire.Listener) []ui.Field {
 	fields := []ui.Field{portField("Port", l.Port)}
-	if protocol != "HTTPS" && protocol != "TLS" {
+	if !isSecure(protocol) {
 		return fields
 	}
 	// The API's default still allows TLS 1.0.
@@ -106,11 +119,29 @@ func portFields(r *page.Request, protocol string, l *wire.Listener) []ui.Field {
 	for _, p := range balancer.SecurityPolicies(elb.KindOf(balancer.Protocol(protocol))) {
 		policy.Options = append(policy.Options, ui.Options(p.Name)...)
 	}
-	certificate := certificateField(r, "Certificates.1.CertificateArn")
+	certificate := certificateField(r, "CertificateArn")
 	if len(l.Certificates) > 0 {
 		certificate = with(certificate, l.Certificates[0].CertificateArn)
 	}
 	return append(fields, certificate, with(policy, l.SslPolicy))
+}
+
+// postedListener returns the protocol, and what is in its portFields.
+func postedListener(r *page.Request) *wire.Listener {
+	l := r.Bind(&wire.Listener{}, "Protocol", "Port")
+	if isSecure(r.Value("Protocol")) {
+		l.SslPolicy = r.Optional("SslPolicy")
+		if arn := r.Optional("CertificateArn"); arn != nil {
+			l.Certificates = []wire.Certificate{{CertificateArn: arn}}
+		}
+	}
+	return l
+}
+
+func createListener(r *page.Request, balancerARN string, actions []wire.Action) error {
+	l := postedListener(r)
+	return r.Exec(&wire.CreateListenerInput{LoadBalancerArn: &balancerARN, Protocol: l.Protocol, Port: l.Port,
+		SslPolicy: l.SslPolicy, Certificates: l.Certificates, DefaultActions: actions})
 }
 
 // listenerFields returns the fields of a new listener of the page's load balancer.
@@ -125,7 +156,7 @@ func listenerFields(r *page.Request) ([]ui.Field, error) {
 	protocol := protocolField(balancer.Kind(lb.Type))
 	chosen := lookup.Entered(r, protocol)
 	return slices.Concat([]ui.Field{protocol}, portFields(r, chosen, &wire.Listener{}),
-		actionFields(r, "DefaultActions.1.", lb.ARN, chosen)), nil
+		actionFields(r, lb.ARN, chosen)), nil
 }
 
 func addListenerForm(r *page.Request) (*ui.Page, error) {
@@ -139,12 +170,12 @@ func addListenerForm(r *page.Request) (*ui.Page, error) {
 
 func addListener(r *page.Request) (page.Outcome, error) {
 	name := r.Value("name")
-	fields, err := listenerFields(r)
-	if err == nil {
-		_, err = r.Query(either(name, "elb:CreateLoadBalancerListeners", "elbv2:CreateListener"),
-			postedAction(r, fields, either(name, "LoadBalancerName", "LoadBalancerArn"), name))
+	done := page.Done(Link(name).URL, "Added the listener.")
+	if isClassic(name) {
+		return done, r.Exec(
+			&classic.CreateLoadBalancerListenersInput{LoadBalancerName: &name, Listeners: postedClassicListener(r)})
 	}
-	return page.Done(Link(name).URL, "Added the listener."), err
+	return done, createListener(r, name, postedAction(r, actionFields(r, name, r.Value("Protocol"))))
 }
 
 func deleteListenerButton(r *page.Request, balancerName string, port int64) ui.Action {
@@ -154,22 +185,27 @@ func deleteListenerButton(r *page.Request, balancerName string, port int64) ui.A
 
 func deleteListenerForm(r *page.Request) (*ui.Page, error) {
 	name := r.Value("name")
-	return confirmation(r, "Delete the listener on port "+r.Value("port")+"?",
-		"The load balancer stops accepting connections on this port."+either(name, "", " Its rules are deleted too."),
-		either(name, "DeleteLoadBalancerListeners", "DeleteListener"))
+	return ui.Confirmation{Verb: "Delete", What: "the listener on port " + r.Value("port"), Parent: Link(name),
+		Permission: prefix + either(name, "DeleteLoadBalancerListeners", "DeleteListener"),
+		Effect: "The load balancer stops accepting connections on this port." +
+			either(name, "", " Its rules are deleted too.")}.Page(), nil
 }
 
 func deleteListener(r *page.Request) (page.Outcome, error) {
 	name, port := r.Value("name"), r.Value("port")
 	done := page.Done(Link(name).URL, "Deleted the listener on port %s.", port)
 	if isClassic(name) {
-		return done, r.Do("elb:DeleteLoadBalancerListeners", "LoadBalancerName", name, "LoadBalancerPorts.1", port)
+		return done, r.Exec(deletionOfListener(name, query.Val(r.Int("port"))))
 	}
-	listeners, err := readListeners(r, "LoadBalancerArn", name)
+	listeners, err := listenersOf(r, name)
 	for _, l := range listeners {
 		if fmt.Sprint(*l.Port) == port {
-			return done, r.Do("elbv2:DeleteListener", "ListenerArn", *l.ListenerArn)
+			return done, r.Exec(&wire.DeleteListenerInput{ListenerArn: l.ListenerArn})
 		}
 	}
 	return page.Outcome{}, cmp.Or(err, page.Invalid("port", "The listener no longer exists."))
+}
+
+func deletionOfListener(name string, port int64) *classic.DeleteLoadBalancerListenersInput {
+	return &classic.DeleteLoadBalancerListenersInput{LoadBalancerName: &name, LoadBalancerPorts: []int64{port}}
 }

@@ -1,23 +1,23 @@
 package balancer
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
-	"net/url"
-	"slices"
+	"reflect"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	classic "eucad/api/elb/wire"
-	"eucad/api/query"
+	"eucad/api/elbv2/wire"
 	"eucad/net/balancer"
+	"eucad/store/cloud"
 	"eucad/store/module/elb"
 )
 
 // findClassicListener returns the listener of the page's load balancer that the parameter port names.
 func findClassicListener(r *page.Request) (*classic.ListenerDescription, error) {
-	lb, err := named(r, readClassic, "LoadBalancerNames.1")
+	lb, err := named(r, readClassic)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func editListenerForm(r *page.Request) (*ui.Page, error) {
 		p.Form.Fields = classicListenerFields(r, d.Listener)
 		return p, nil
 	}
-	l, err := named(r, readListeners, "ListenerArns.1")
+	l, err := named(r, readListeners)
 	if err != nil {
 		return nil, err
 	}
@@ -55,57 +55,57 @@ func editListenerForm(r *page.Request) (*ui.Page, error) {
 
 func editListener(r *page.Request) (page.Outcome, error) {
 	name := r.Value("name")
-	p, err := editListenerForm(r)
-	switch {
-	case err != nil:
-	case isClassic(name):
-		err = replaceClassicListener(r, posted(r, p.Form.Fields, "LoadBalancerName", name))
-	default:
-		_, err = r.Query("elbv2:ModifyListener", posted(r, p.Form.Fields, "ListenerArn", name))
+	done := page.Done(Link(name).URL, "Saved the listener.")
+	if isClassic(name) {
+		return done, replaceClassicListener(r, name, postedClassicListener(r)[0])
 	}
-	return page.Done(Link(name).URL, "Saved the listener."), err
+	l := postedListener(r)
+	return done, r.Exec(&wire.ModifyListenerInput{ListenerArn: &name, Protocol: l.Protocol, Port: l.Port,
+		SslPolicy: l.SslPolicy, Certificates: l.Certificates})
 }
 
 // replaceClassicListener deletes and creates the listener, because the API can change only its certificate.
-func replaceClassicListener(r *page.Request, next url.Values) error {
-	const create, remove, setPolicies = "elb:CreateLoadBalancerListeners", "elb:DeleteLoadBalancerListeners",
-		"elb:SetLoadBalancerPoliciesOfListener"
-	const certificate = "Listeners.1.SSLCertificateId"
+func replaceClassicListener(r *page.Request, name string, next classic.Listener) error {
 	d, err := findClassicListener(r)
 	if err != nil {
 		return err
 	}
-	name, l, oldPort, newPort := r.Value("name"), d.Listener, r.Value("port"), next.Get("Listeners.1.LoadBalancerPort")
-	old := page.Params("LoadBalancerName", name, "Listeners.1.Protocol", *l.Protocol,
-		"Listeners.1.LoadBalancerPort", oldPort, "Listeners.1.InstanceProtocol", *l.InstanceProtocol,
-		"Listeners.1.InstancePort", fmt.Sprint(*l.InstancePort), certificate, query.Val(l.SSLCertificateId))
-	changed := slices.DeleteFunc(slices.Collect(maps.Keys(old)), func(k string) bool { return old.Get(k) == next.Get(k) })
+	old, recertified := *d.Listener, *d.Listener
+	recertified.SSLCertificateId = next.SSLCertificateId
 	switch {
-	case len(changed) == 0:
+	case reflect.DeepEqual(next, old):
 		return nil
-	case slices.Equal(changed, []string{certificate}):
-		return r.Do("elb:SetLoadBalancerListenerSSLCertificate", "LoadBalancerName", name, "LoadBalancerPort", oldPort,
-			"SSLCertificateId", next.Get(certificate))
+	case reflect.DeepEqual(next, recertified):
+		return r.Exec(&classic.SetLoadBalancerListenerSSLCertificateInput{LoadBalancerName: &name,
+			LoadBalancerPort: old.LoadBalancerPort, SSLCertificateId: next.SSLCertificateId})
+	}
+	create := func(l classic.Listener) error {
+		return r.Exec(&classic.CreateLoadBalancerListenersInput{LoadBalancerName: &name, Listeners: []classic.Listener{l}})
+	}
+	setPolicies := func(l classic.Listener) error {
+		if len(d.PolicyNames) == 0 || *l.Protocol != *old.Protocol {
+			return nil
+		}
+		return r.Exec(&classic.SetLoadBalancerPoliciesOfListenerInput{LoadBalancerName: &name,
+			LoadBalancerPort: l.LoadBalancerPort, PolicyNames: d.PolicyNames})
 	}
 	// This changes nothing, but shows that the deletion can be undone.
-	if _, err := r.Query(create, old); err != nil {
+	if err := create(old); err != nil {
 		return err
 	}
-	policies := func(port string) url.Values {
-		return page.Members(page.Params("LoadBalancerName", name, "LoadBalancerPort", port), "PolicyNames", d.PolicyNames)
-	}
-	if err := r.Do(remove, "LoadBalancerName", name, "LoadBalancerPorts.1", oldPort); err != nil {
+	if err := r.Exec(deletionOfListener(name, *old.LoadBalancerPort)); err != nil {
 		return err
 	}
-	var done undo
-	if len(d.PolicyNames) > 0 {
-		done.add("The removal of the listener's policies", setPolicies, policies(oldPort))
+	var lost error
+	if err = create(next); err == nil {
+		if err = setPolicies(next); err == nil {
+			return nil
+		}
+		lost = r.Exec(deletionOfListener(name, *next.LoadBalancerPort))
 	}
-	done.add("The deletion of the listener on port "+oldPort, create, old)
-	_, err = r.Query(create, next)
-	if err == nil && len(d.PolicyNames) > 0 && next.Get("Listeners.1.Protocol") == *l.Protocol {
-		done.add("The new listener", remove, page.Params("LoadBalancerName", name, "LoadBalancerPorts.1", newPort))
-		_, err = r.Query(setPolicies, policies(newPort))
+	if lost = cmp.Or(lost, create(old), setPolicies(old)); lost != nil {
+		return cloud.Faultf("IncorrectState", "%s The old listener on port %d could not be fully restored: %s",
+			ui.Failed(err).Text, *old.LoadBalancerPort, ui.Failed(lost).Text)
 	}
-	return done.after(r, err)
+	return err
 }

@@ -60,7 +60,7 @@ func (d *drawing) lane(port int64, listener ui.Value, lines []ui.Value, actions 
 }
 
 func (d *drawing) lanes() (lanes []resourcemap.Lane, _ error) {
-	listeners, err := readListeners(d.r, "LoadBalancerArn", d.r.Value("name"))
+	listeners, err := listenersOf(d.r, d.r.Value("name"))
 	ui.SortFunc(listeners, func(a, b wire.Listener) int { return cmp.Compare(*a.Port, *b.Port) })
 	for _, l := range listeners {
 		arn := *l.ListenerArn
@@ -82,7 +82,7 @@ func (d *drawing) lanes() (lanes []resourcemap.Lane, _ error) {
 }
 
 func (d *drawing) rules(listener string) (arrows []resourcemap.Arrow) {
-	rules, err := readRules(d.r, "ListenerArn", listener)
+	rules, err := readRules(d.r, listener)
 	if err != nil {
 		return []resourcemap.Arrow{{Label: ui.Text("Rules"), To: unreadable(err)}}
 	}
@@ -175,11 +175,10 @@ func (d *drawing) target(id string, port int64, health, description string) reso
 }
 
 func (d *drawing) readTargets(arn string) (cards []resourcemap.Card, _ error) {
-	out, err := page.Call[wire.DescribeTargetHealthOutput](d.r, "elbv2:DescribeTargetHealth",
-		page.Params("TargetGroupArn", arn))
-	d.names = lookup.InstanceNames(d.r, service.Convert(query.Val(out).TargetHealthDescriptions,
+	out, err := d.r.Call[wire.DescribeTargetHealthOutput](&wire.DescribeTargetHealthInput{TargetGroupArn: &arn})
+	d.names = lookup.InstanceNames(d.r, service.Convert(out.TargetHealthDescriptions,
 		func(t *wire.TargetHealthDescription) string { return *t.Target.Id })...)
-	for _, t := range query.Val(out).TargetHealthDescriptions {
+	for _, t := range out.TargetHealthDescriptions {
 		h := t.TargetHealth
 		cards = append(cards, d.target(*t.Target.Id, *t.Target.Port, *h.State, query.Val(h.Description)))
 	}
@@ -187,11 +186,11 @@ func (d *drawing) readTargets(arn string) (cards []resourcemap.Card, _ error) {
 }
 
 func (d *drawing) readInstances(string) (cards []resourcemap.Card, _ error) {
-	out, err := page.Call[classic.DescribeInstanceHealthOutput](d.r, "elb:DescribeInstanceHealth",
-		page.Params("LoadBalancerName", d.r.Value("name")))
-	d.names = lookup.InstanceNames(d.r, service.Convert(query.Val(out).InstanceStates,
+	out, err := d.r.Call[classic.DescribeInstanceHealthOutput](
+		&classic.DescribeInstanceHealthInput{LoadBalancerName: d.r.Optional("name")})
+	d.names = lookup.InstanceNames(d.r, service.Convert(out.InstanceStates,
 		func(i *classic.InstanceState) string { return *i.InstanceId })...)
-	for _, i := range query.Val(out).InstanceStates {
+	for _, i := range out.InstanceStates {
 		cards = append(cards, d.target(*i.InstanceId, 0, *i.State, strings.TrimPrefix(*i.Description, "N/A")))
 	}
 	return cards, err

@@ -10,6 +10,8 @@ import (
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
 	ec2 "eucad/api/ec2/wire"
+	classic "eucad/api/elb/wire"
+	"eucad/api/elbv2/wire"
 	"eucad/api/query"
 )
 
@@ -36,9 +38,9 @@ func securityGroupsForm(r *page.Request) (*ui.Page, error) {
 // applyGroups replaces the security groups of the page's load balancer.
 func applyGroups(r *page.Request, ids []string) error {
 	name := r.Value("name")
-	_, err := r.Query(either(name, "elb:", "elbv2:")+securityGroupsAction(r),
-		page.Members(page.Params(either(name, "LoadBalancerName", "LoadBalancerArn"), name), "SecurityGroups", ids))
-	return err
+	return execEither(r, name,
+		&classic.ApplySecurityGroupsToLoadBalancerInput{LoadBalancerName: &name, SecurityGroups: ids},
+		&wire.SetSecurityGroupsInput{LoadBalancerArn: &name, SecurityGroups: ids})
 }
 
 func setSecurityGroups(r *page.Request) (page.Outcome, error) {
@@ -54,7 +56,7 @@ func setSecurityGroups(r *page.Request) (page.Outcome, error) {
 func subnetsField(r *page.Request, vpc, scheme string) (_ ui.Field, zones map[string]string) {
 	f := ui.Field{Name: "Subnets", Label: "Subnets", Type: ui.Checkboxes, Causes: []string{"subnet"},
 		Help: "Choose one in each zone that has targets. An internet-facing load balancer needs public subnets."}
-	out, err := page.Call[ec2.DescribeSubnetsOutput](r, "ec2:DescribeSubnets", lookup.FiltersP("vpc-id", vpc))
+	out, err := r.Call[ec2.DescribeSubnetsOutput](&ec2.DescribeSubnetsInput{Filters: lookup.Filters("vpc-id", vpc)})
 	if err != nil {
 		return typedIDs(f, err), nil
 	}
@@ -79,9 +81,10 @@ const public, private = ", public", ", private"
 
 // subnetAccess returns a function that says whether a subnet of a VPC is public or private, or "" if that is unknown.
 func subnetAccess(r *page.Request, vpc string) func(subnet string) string {
-	out, _ := page.Call[ec2.DescribeRouteTablesOutput](r, "ec2:DescribeRouteTables", lookup.FiltersP("vpc-id", vpc))
+	out, _ := r.Call[ec2.DescribeRouteTablesOutput](
+		&ec2.DescribeRouteTablesInput{Filters: lookup.Filters("vpc-id", vpc)})
 	access := map[string]string{} // "" stands for the subnets that use the main table
-	for _, t := range query.Val(out).RouteTables {
+	for _, t := range out.RouteTables {
 		kind := private
 		if slices.ContainsFunc(t.Routes, func(route ec2.Route) bool {
 			return strings.HasPrefix(query.Val(route.GatewayId), "igw-") && query.Val(route.State) == "active"
@@ -134,8 +137,7 @@ func setSubnets(r *page.Request) (page.Outcome, error) {
 	case isClassic(lb.Name):
 		err = setClassicSubnets(r, lb, ids)
 	default:
-		_, err = r.Query("elbv2:SetSubnets", page.Members(
-			page.Params("LoadBalancerArn", lb.ARN, "IpAddressType", r.Value("IpAddressType")), "Subnets", ids))
+		err = r.Exec(r.Bind(&wire.SetSubnetsInput{LoadBalancerArn: &lb.ARN, Subnets: ids}, "IpAddressType"))
 	}
 	return page.Done(Link(lb.Name).URL, "Saved the subnets."), err
 }
@@ -143,7 +145,6 @@ func setSubnets(r *page.Request) (page.Outcome, error) {
 // setClassicSubnets has no single call. A load balancer always needs a subnet, and can have only one in each zone, so
 // it gets those of new zones first, and the replacements of others last.
 func setClassicSubnets(r *page.Request, lb Summary, ids []string) error {
-	const attach, detach = "elb:AttachLoadBalancerToSubnets", "elb:DetachLoadBalancerFromSubnets"
 	_, zones := subnetsField(r, lb.VpcID, lb.Scheme)
 	var added, replacing []string
 	for _, id := range ids {
@@ -156,19 +157,23 @@ func setClassicSubnets(r *page.Request, lb Summary, ids []string) error {
 		}
 	}
 	removed := slices.DeleteFunc(slices.Clone(lb.Subnets), func(id string) bool { return slices.Contains(ids, id) })
-	var done undo
+	attach := func(ids []string) any {
+		return &classic.AttachLoadBalancerToSubnetsInput{LoadBalancerName: &lb.Name, Subnets: ids}
+	}
+	detach := func(ids []string) any {
+		return &classic.DetachLoadBalancerFromSubnetsInput{LoadBalancerName: &lb.Name, Subnets: ids}
+	}
 	for _, step := range []struct {
-		what, action, reverse string
-		ids                   []string
-	}{{"Adding ", attach, detach, added}, {"Removing ", detach, attach, removed}, {"Adding ", attach, detach, replacing}} {
+		do, undo func([]string) any
+		ids      []string
+	}{{attach, detach, added}, {detach, attach, removed}, {attach, detach, replacing}} {
 		if len(step.ids) == 0 {
 			continue
 		}
-		params := page.Members(page.Params("LoadBalancerName", lb.Name), "Subnets", step.ids)
-		if _, err := r.Query(step.action, params); err != nil {
-			return done.after(r, err)
+		if err := r.Exec(step.do(step.ids)); err != nil {
+			return err
 		}
-		done.add(step.what+strings.Join(step.ids, ", "), step.reverse, params)
+		undoWith(r, ui.Text("The change of "+strings.Join(step.ids, ", ")), step.undo(step.ids))
 	}
 	return nil
 }

@@ -1,13 +1,16 @@
 package balancer
 
 import (
-	"fmt"
 	"strings"
 
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
 	"eucad/api/console/ui"
+	ec2 "eucad/api/ec2/wire"
+	classic "eucad/api/elb/wire"
+	"eucad/api/elbv2/wire"
+	"eucad/api/service"
 )
 
 func registerForm(r *page.Request) (*ui.Page, error) {
@@ -21,13 +24,13 @@ func registerForm(r *page.Request) (*ui.Page, error) {
 
 func targetFields(r *page.Request) ([]ui.Field, error) {
 	if isClassic(r.Value("name")) {
-		lb, err := named(r, readClassic, "LoadBalancerNames.1")
+		lb, err := named(r, readClassic)
 		if err != nil {
 			return nil, err
 		}
 		return []ui.Field{instancesField(r, *lb.VPCId)}, nil
 	}
-	g, err := named(r, Groups, "TargetGroupArns.1")
+	g, err := named(r, readGroups)
 	if err != nil {
 		return nil, err
 	}
@@ -44,9 +47,8 @@ const maxOffered = 500
 
 func instancesField(r *page.Request, vpc string) ui.Field {
 	f := ui.Field{Name: "Targets", Label: "Instances", Type: ui.Checkboxes, Help: "The running instances in " + vpc + "."}
-	params := lookup.FiltersP("vpc-id", vpc, "instance-state-name", "running")
-	params.Set("MaxResults", fmt.Sprint(maxOffered+1))
-	instances, err := lookup.InstancesP(r, params)
+	instances, err := lookup.Instances(r, ec2.DescribeInstancesInput{MaxResults: new(int64(maxOffered + 1)),
+		Filters: lookup.Filters("vpc-id", vpc, "instance-state-name", "running")})
 	if err != nil {
 		return typedIDs(f, err)
 	}
@@ -62,17 +64,14 @@ func instancesField(r *page.Request, vpc string) ui.Field {
 	return f
 }
 
-// targetParams names targets of a target group or a Classic Load Balancer.
-func targetParams(name, port string, ids ...string) []string {
-	pairs := []string{either(name, "LoadBalancerName", "TargetGroupArn"), name}
-	for i, id := range ids {
-		if isClassic(name) {
-			pairs = append(pairs, fmt.Sprintf("Instances.%d.InstanceId", i+1), id)
-		} else {
-			pairs = append(pairs, fmt.Sprintf("Targets.%d.Id", i+1), id, fmt.Sprintf("Targets.%d.Port", i+1), port)
-		}
-	}
-	return pairs
+// registerTargets is for a target group, or for a Classic Load Balancer, which ignores the port.
+func registerTargets(r *page.Request, name string, port *int64, ids []string) error {
+	instances := service.Convert(ids, func(id *string) classic.Instance { return classic.Instance{InstanceId: id} })
+	targets := service.Convert(ids,
+		func(id *string) wire.TargetDescription { return wire.TargetDescription{Id: id, Port: port} })
+	return execEither(r, name,
+		&classic.RegisterInstancesWithLoadBalancerInput{LoadBalancerName: &name, Instances: instances},
+		&wire.RegisterTargetsInput{TargetGroupArn: &name, Targets: targets})
 }
 
 func register(r *page.Request) (page.Outcome, error) {
@@ -80,21 +79,24 @@ func register(r *page.Request) (page.Outcome, error) {
 	if len(ids) == 0 {
 		return page.Outcome{}, page.Invalid("Targets", "Choose at least one.")
 	}
-	action := either(name, "elb:RegisterInstancesWithLoadBalancer", "elbv2:RegisterTargets")
 	return page.Done(Link(name).URL, "Registered %s.", strings.Join(ids, ", ")),
-		r.Do(action, targetParams(name, r.Value("Port"), ids...)...)
+		registerTargets(r, name, r.Int("Port"), ids)
 }
 
 func deregisterForm(r *page.Request) (*ui.Page, error) {
 	name := r.Value("name")
-	return confirmation(r, "Deregister "+r.Value("target")+"?", "It gets no new requests. "+either(name,
-		"Its connections are closed at once, unless connection draining is enabled.",
-		"Its open requests can finish during the deregistration delay."),
-		either(name, "DeregisterInstancesFromLoadBalancer", "DeregisterTargets"))
+	return ui.Confirmation{Verb: "Deregister", What: r.Value("target"), Parent: Link(name),
+		Permission: prefix + either(name, "DeregisterInstancesFromLoadBalancer", "DeregisterTargets"),
+		Effect: "It gets no new requests. " + either(name,
+			"Its connections are closed at once, unless connection draining is enabled.",
+			"Its open requests can finish during the deregistration delay.")}.Page(), nil
 }
 
 func deregister(r *page.Request) (page.Outcome, error) {
 	name, id := r.Value("name"), r.Value("target")
-	action := either(name, "elb:DeregisterInstancesFromLoadBalancer", "elbv2:DeregisterTargets")
-	return page.Done(Link(name).URL, "Deregistered %s.", id), r.Do(action, targetParams(name, r.Value("port"), id)...)
+	return page.Done(Link(name).URL, "Deregistered %s.", id), execEither(r, name,
+		&classic.DeregisterInstancesFromLoadBalancerInput{LoadBalancerName: &name,
+			Instances: []classic.Instance{{InstanceId: &id}}},
+		&wire.DeregisterTargetsInput{TargetGroupArn: &name,
+			Targets: []wire.TargetDescription{{Id: &id, Port: r.Int("port")}}})
 }

@@ -11,14 +11,14 @@ import (
 	"eucad/api/query"
 )
 
-func readRules(r *page.Request, pairs ...string) ([]wire.Rule, error) {
-	rules, err := describe(r, "elbv2:DescribeRules",
-		func(out *wire.DescribeRulesOutput) []wire.Rule { return out.Rules }, pairs...)
+func readRules(r *page.Request, listener string) ([]wire.Rule, error) {
+	rules, err := r.All(&wire.DescribeRulesInput{ListenerArn: &listener},
+		func(out *wire.DescribeRulesOutput) []wire.Rule { return out.Rules })
 	return slices.DeleteFunc(rules, func(rule wire.Rule) bool { return query.Val(rule.IsDefault) }), err
 }
 
 func listenerDetail(r *page.Request) (*ui.Page, error) {
-	l, err := named(r, readListeners, "ListenerArns.1")
+	l, err := named(r, readListeners)
 	if err != nil {
 		return nil, err
 	}
@@ -31,7 +31,7 @@ func listenerDetail(r *page.Request) (*ui.Page, error) {
 	d.Add("ARN", ui.Mono(*l.ListenerArn))
 	body := []ui.Component{ui.Box("Details", d)}
 	if isHTTP(*l.Protocol) {
-		rules, err := readRules(r, "ListenerArn", *l.ListenerArn)
+		rules, err := readRules(r, *l.ListenerArn)
 		t := ui.Table{Label: "Rules", Columns: []string{"Priority", "Conditions", "Action", ""},
 			Empty: ui.Empty{Text: "No rules. All requests get the default action."}}
 		for _, rule := range rules {
@@ -56,7 +56,7 @@ func priorityField(value int64) ui.Field {
 
 func addRuleForm(r *page.Request) (*ui.Page, error) {
 	var last int64
-	rules, _ := readRules(r, "ListenerArn", r.Value("name")) // they only suggest a priority
+	rules, _ := readRules(r, r.Value("name")) // they only suggest a priority
 	for _, rule := range rules {
 		priority, _ := strconv.ParseInt(*rule.Priority, 10, 64)
 		last = max(last, priority)
@@ -74,17 +74,18 @@ func addRule(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	params := postedAction(r, action, "ListenerArn", r.Value("name"), "Priority", r.Value("Priority"))
-	if err := addConditions(r, params); err != nil {
+	conditions, err := postedConditions(r)
+	if err != nil {
 		return page.Outcome{}, err
 	}
-	_, err = r.Query("elbv2:CreateRule", params)
+	err = r.Exec(&wire.CreateRuleInput{ListenerArn: r.Optional("name"), Priority: r.Int("Priority"),
+		Conditions: conditions, Actions: postedAction(r, action)})
 	return page.Done(Link(r.Value("name")).URL, "Added the rule."), err
 }
 
 // findRule returns the rule of the page's listener that the parameter rule names.
 func findRule(r *page.Request) (*wire.Rule, error) {
-	rules, err := readRules(r, "ListenerArn", r.Value("name"))
+	rules, err := readRules(r, r.Value("name"))
 	if err != nil {
 		return nil, err
 	}
@@ -127,22 +128,33 @@ func editRule(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	params := postedAction(r, action, "RuleArn", *rule.RuleArn)
+	in := &wire.ModifyRuleInput{RuleArn: rule.RuleArn, Actions: postedAction(r, action)}
 	if _, shown := conditionTexts(rule.Conditions); shown || r.Value(replaceConditions.Name) != "" {
-		err = addConditions(r, params)
+		in.Conditions, err = postedConditions(r)
 	}
-	var done undo
-	if priority := r.Value("Priority"); err == nil && priority != *rule.Priority {
-		const set = "elbv2:SetRulePriorities"
-		pairs := []string{"RulePriorities.1.RuleArn", *rule.RuleArn, "RulePriorities.1.Priority"}
-		if err = r.Do(set, append(pairs, priority)...); err == nil {
-			done.add("The new priority", set, page.Params(append(pairs, *rule.Priority)...))
-		}
+	if err == nil && r.Value("Priority") != *rule.Priority {
+		err = setPriority(r, rule)
 	}
-	if err == nil && len(params) > 1 {
-		_, err = r.Query("elbv2:ModifyRule", params)
+	if err == nil && (in.Actions != nil || in.Conditions != nil) {
+		err = r.Exec(in)
 	}
-	return page.Done(Link(r.Value("name")).URL, "Saved the rule."), done.after(r, err)
+	return page.Done(Link(r.Value("name")).URL, "Saved the rule."), err
+}
+
+// setPriority gives a rule the posted priority, unless the form fails later.
+func setPriority(r *page.Request, rule *wire.Rule) error {
+	to := func(priority *int64) any {
+		return &wire.SetRulePrioritiesInput{
+			RulePriorities: []wire.RulePriorityPair{{RuleArn: rule.RuleArn, Priority: priority}}}
+	}
+	old, err := strconv.ParseInt(*rule.Priority, 10, 64)
+	if err == nil {
+		err = r.Exec(to(r.Int("Priority")))
+	}
+	if err == nil {
+		undoWith(r, ui.Text("The new priority"), to(&old))
+	}
+	return err
 }
 
 func deleteRuleForm(r *page.Request) (*ui.Page, error) {
@@ -150,10 +162,12 @@ func deleteRuleForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	return confirmation(r, "Delete the rule with priority "+*rule.Priority+"?",
-		"Its requests will get the next rule that matches, or the default action.", "DeleteRule")
+	return ui.Confirmation{Verb: "Delete", What: "the rule with priority " + *rule.Priority,
+		Parent: Link(r.Value("name")), Permission: prefix + "DeleteRule",
+		Effect: "Its requests will get the next rule that matches, or the default action."}.Page(), nil
 }
 
 func deleteRule(r *page.Request) (page.Outcome, error) {
-	return page.Done(Link(r.Value("name")).URL, "Deleted the rule."), r.Do("elbv2:DeleteRule", "RuleArn", r.Value("rule"))
+	return page.Done(Link(r.Value("name")).URL, "Deleted the rule."),
+		r.Exec(&wire.DeleteRuleInput{RuleArn: r.Optional("rule")})
 }

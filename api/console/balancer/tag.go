@@ -1,52 +1,45 @@
 package balancer
 
 import (
-	"strings"
-
 	"eucad/api/console/page"
 	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
 	classic "eucad/api/elb/wire"
 	"eucad/api/elbv2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
-
-// A tagInput is the resource of a tagging action, and pairs of its other parameters.
-type tagInput struct {
-	name  string
-	pairs []string
-}
-
-func (in tagInput) call(r *page.Request, action string) (any, error) {
-	return r.Query(either(in.name, "elb:", "elbv2:")+strings.TrimPrefix(action, prefix),
-		page.Params(append(in.pairs, either(in.name, "LoadBalancerNames.1", "ResourceArns.1"), in.name)...))
-}
 
 func tagEditor(list ui.Value) *tagform.Editor {
 	return &tagform.Editor{Path: list.URL, Link: Link, AddAction: prefix + "AddTags", RemoveAction: prefix + "RemoveTags",
 		AddInput: func(name string, t tagform.Tag) any {
-			return tagInput{name, []string{"Tags.1.Key", t.Key, "Tags.1.Value", t.Value}}
+			names, value := []string{name}, service.Optional(t.Value)
+			return either[any](name,
+				&classic.AddTagsInput{LoadBalancerNames: names, Tags: []classic.Tag{{Key: &t.Key, Value: value}}},
+				&wire.AddTagsInput{ResourceArns: names, Tags: []wire.Tag{{Key: &t.Key, Value: value}}})
 		},
 		RemoveInput: func(name, key string) any {
-			return tagInput{name, []string{either(name, "Tags.1.Key", "TagKeys.1"), key}}
-		},
-		Call: func(r *page.Request, action string, in any) error {
-			_, err := in.(tagInput).call(r, action)
-			return err
+			return either[any](name,
+				&classic.RemoveTagsInput{LoadBalancerNames: []string{name}, Tags: []classic.TagKeyOnly{{Key: &key}}},
+				&wire.RemoveTagsInput{ResourceArns: []string{name}, TagKeys: []string{key}})
 		},
 	}
 }
 
 // Tags returns those of a load balancer, a listener or a target group.
 func Tags(r *page.Request, name string) (tags []tagform.Tag, _ error) {
-	out, err := tagInput{name: name}.call(r, "DescribeTags")
-	switch out := out.(type) {
-	case *wire.DescribeTagsOutput:
-		for _, t := range out.TagDescriptions[0].Tags {
-			tags = append(tags, tagform.Tag{Key: *t.Key, Value: query.Val(t.Value)})
+	if isClassic(name) {
+		out, err := r.Call[classic.DescribeTagsOutput](&classic.DescribeTagsInput{LoadBalancerNames: []string{name}})
+		for _, d := range out.TagDescriptions {
+			for _, t := range d.Tags {
+				tags = append(tags, tagform.Tag{Key: *t.Key, Value: query.Val(t.Value)})
+			}
 		}
-	case *classic.DescribeTagsOutput:
-		for _, t := range out.TagDescriptions[0].Tags {
+		return tags, err
+	}
+	out, err := r.Call[wire.DescribeTagsOutput](&wire.DescribeTagsInput{ResourceArns: []string{name}})
+	for _, d := range out.TagDescriptions {
+		for _, t := range d.Tags {
 			tags = append(tags, tagform.Tag{Key: *t.Key, Value: query.Val(t.Value)})
 		}
 	}
