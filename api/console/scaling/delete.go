@@ -1,6 +1,7 @@
 package scaling
 
 import (
+	"eucad/api/autoscaling/wire"
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -12,22 +13,22 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	link := Link(*g.AutoScalingGroupName)
-	deleted := ui.Notice{Tone: ui.Bad, Title: "This deletes:", Items: []ui.Value{link}}
+	c := ui.Confirmation{Verb: "Delete", What: "Auto Scaling group", Parent: link, Items: []ui.Value{link},
+		Permission: "autoscaling:DeleteAutoScalingGroup",
+		Effect: "All its instances are terminated, including any warm pool, with the volumes that are deleted on " +
+			"termination. Its policies and scheduled actions are deleted too."}
 	for _, i := range g.Instances[:min(len(g.Instances), page.PageSize)] {
-		deleted.Items = append(deleted.Items, ui.Resource(*i.InstanceId))
+		c.Items = append(c.Items, ui.Resource(*i.InstanceId))
 	}
 	if more := len(g.Instances) - page.PageSize; more > 0 {
-		deleted.Items = append(deleted.Items, ui.Textf("and %d more instances", more))
+		c.Items = append(c.Items, ui.Textf("and %d more instances", more))
 	}
-	p := &ui.Page{Title: "Delete Auto Scaling group?", Parent: link, Body: []ui.Component{deleted},
-		Intro: "All its instances are terminated, including any warm pool, with the volumes that are deleted on " +
-			"termination. Its policies and scheduled actions are deleted too.",
-		Form: &ui.Form{Submit: "Delete", Danger: true, Permission: "autoscaling:DeleteAutoScalingGroup"}}
+	p := c.Page()
 	owner.Add(p, Owner(g))
 	return p, nil
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
-	_, err := r.Query("autoscaling:DeleteAutoScalingGroup", named(r, "ForceDelete", "true"))
+	err := r.Exec(&wire.DeleteAutoScalingGroupInput{AutoScalingGroupName: groupName(r), ForceDelete: new(true)})
 	return page.Done(parent.URL, "Deleting the group %s.", r.FormValue("name")), err
 }

@@ -59,11 +59,11 @@ func section(t ui.Table, err error, actions ...ui.Action) ui.Component {
 }
 
 func activities(r *page.Request) ui.Component {
-	out, err := page.Call[wire.DescribeScalingActivitiesOutput](r, "autoscaling:DescribeScalingActivities",
-		named(r, "MaxRecords", "10", "NextToken", r.Value("older")))
+	out, err := r.Call[wire.DescribeScalingActivitiesOutput](&wire.DescribeScalingActivitiesInput{
+		AutoScalingGroupName: groupName(r), MaxRecords: new(int64(10)), NextToken: r.Optional("older")})
 	t := ui.Table{Label: "Activities", Columns: []string{"Started", "Status", "Activity", "Cause"},
 		Empty: ui.Empty{Text: "The group has launched and terminated nothing recently."}}
-	for _, a := range query.Val(out).Activities {
+	for _, a := range out.Activities {
 		t.Add("", ui.Time(*a.StartTime), state(a.StatusCode),
 			ui.Value{Text: query.Val(a.Description), Note: query.Val(a.StatusMessage)}, ui.Text(*a.Cause))
 	}
@@ -75,15 +75,15 @@ func activities(r *page.Request) ui.Component {
 	if r.Value("older") != "" {
 		add("Latest", "")
 	}
-	if next := query.Val(out).NextToken; next != nil {
+	if next := out.NextToken; next != nil {
 		add("Older", *next)
 	}
 	return section(t, err, pages...)
 }
 
 func schedule(r *page.Request) ui.Component {
-	out, err := page.Call[wire.DescribeScheduledActionsOutput](r, "autoscaling:DescribeScheduledActions",
-		named(r, "MaxRecords", "100"))
+	out, err := r.Call[wire.DescribeScheduledActionsOutput](
+		&wire.DescribeScheduledActionsInput{AutoScalingGroupName: groupName(r), MaxRecords: new(int64(100))})
 	t := ui.Table{Label: "Scheduled actions",
 		Columns: []string{"Name", "Start", "Recurrence", "Desired", "Minimum", "Maximum"}}
 	size := func(n *int64) ui.Value {
@@ -92,7 +92,7 @@ func schedule(r *page.Request) ui.Component {
 		}
 		return ui.Number(*n)
 	}
-	for _, a := range query.Val(out).ScheduledUpdateGroupActions {
+	for _, a := range out.ScheduledUpdateGroupActions {
 		t.Add("", ui.Text(*a.ScheduledActionName), ui.Time(query.Val(a.StartTime)),
 			ui.Value{Text: query.Val(a.Recurrence), Mono: true, Note: query.Val(a.TimeZone)},
 			size(a.DesiredCapacity), size(a.MinSize), size(a.MaxSize))

@@ -1,11 +1,10 @@
 package scaling
 
 import (
-	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 
+	"eucad/api/autoscaling/wire"
 	"eucad/api/console/balancer"
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
@@ -16,40 +15,28 @@ import (
 const (
 	subnetsField = "SubnetId"
 	targetsField = "TargetGroupARNs"
-
-	// shownDesired is the desired capacity that a form has started with. A policy may have changed it since.
-	shownDesired = "shown-desired"
 )
 
-// posted returns pairs of the names and the values of fields.
-func posted(r *page.Request, fields ...string) (pairs []string) {
-	for _, name := range fields {
-		pairs = append(pairs, name, r.Value(name))
-	}
-	return pairs
+// change runs an action on the group that the URL names, and returns to its page.
+func change(r *page.Request, message string, in any) (page.Outcome, error) {
+	return page.Done(Link(r.FormValue("name")).URL, "%s", message), r.Exec(in)
 }
 
-// change calls an action on the group that the URL names, and returns to its page.
-func change(r *page.Request, message, action string, pairs ...string) (page.Outcome, error) {
-	_, err := r.Query(action, named(r, pairs...))
-	return page.Done(Link(r.FormValue("name")).URL, "%s", message), err
-}
-
-func sizeFields(r *page.Request, g *group) []ui.Field {
+func sizeFields(g *group) []ui.Field {
 	desired, least, most := lookup.Integer("DesiredCapacity", "Desired", *g.DesiredCapacity),
 		lookup.Integer("MinSize", "Minimum", *g.MinSize), lookup.Integer("MaxSize", "Maximum", *g.MaxSize)
 	desired.Causes, least.Causes, most.Causes = []string{"Desired capacity"}, []string{"negative"}, []string{"Max bound"}
-	return []ui.Field{desired, least, most,
-		{Name: shownDesired, Type: ui.Hidden, Value: cmp.Or(r.PostForm.Get(shownDesired), desired.Value)}}
+	return []ui.Field{desired, least, most}
 }
 
-// changedSizes returns the parameters for the sizes of an existing group. Without a desired capacity, the group keeps
-// its current one within the new limits.
-func changedSizes(r *page.Request) []string {
-	if r.Value("DesiredCapacity") == r.Value(shownDesired) {
-		return posted(r, "MinSize", "MaxSize")
+// changedSizes returns an update with the form's sizes. Unless the user has edited the desired capacity, the group
+// keeps its current one within the new limits.
+func changedSizes(r *page.Request) *wire.UpdateAutoScalingGroupInput {
+	in := r.Bind(&wire.UpdateAutoScalingGroupInput{AutoScalingGroupName: groupName(r)}, "MinSize", "MaxSize")
+	if r.Edited("DesiredCapacity") {
+		in.DesiredCapacity = r.Int("DesiredCapacity")
 	}
-	return posted(r, "DesiredCapacity", "MinSize", "MaxSize")
+	return in
 }
 
 func subnetsOf(g *group) []string {
@@ -89,7 +76,7 @@ func settingFields(r *page.Request, g *group) ([]ui.Field, error) {
 	lookup.Preset(&check, *g.HealthCheckType)
 	grace := lookup.Integer("HealthCheckGracePeriod", "Grace period in seconds", query.Val(g.HealthCheckGracePeriod))
 	grace.Help = "A new instance has this long to start before failed checks count."
-	sizes := sizeFields(r, g)
+	sizes := sizeFields(g)
 	sizes[0].Heading = "Capacity"
 	return append(sizes, subnets, targets, check, grace), err
 }
@@ -121,20 +108,20 @@ func create(r *page.Request) (page.Outcome, error) {
 	if subnets == "" {
 		return page.Outcome{}, errNoSubnet
 	}
-	target := r.Value("TargetValue")
-	if n, _ := strconv.Atoi(target); target != "" && (n < 1 || n > 100) {
-		return page.Outcome{}, page.Invalid("TargetValue", "Enter a number from 1 to 100.")
+	target := r.Float("TargetValue")
+	if err := checkCPUTarget("TargetValue", target); err != nil {
+		return page.Outcome{}, err
 	}
-	params := named(r, slices.Concat(postedTemplate(r, &group{}, ""), []string{"VPCZoneIdentifier", subnets},
-		posted(r, "DesiredCapacity", "MinSize", "MaxSize", "HealthCheckType", "HealthCheckGracePeriod"))...)
-	done := page.Done(Link(r.FormValue("name")).URL, "Created the group.")
-	_, err := r.Query("autoscaling:CreateAutoScalingGroup",
-		page.Members(params, targetsField+".member", lookup.Posted(r, targetsField)))
-	if err != nil || target == "" {
+	in := r.Bind(&wire.CreateAutoScalingGroupInput{AutoScalingGroupName: groupName(r), VPCZoneIdentifier: &subnets,
+		LaunchTemplate: postedTemplate(r, &group{}).LaunchTemplate, TargetGroupARNs: lookup.Posted(r, targetsField)},
+		"DesiredCapacity", "MinSize", "MaxSize", "HealthCheckType", "HealthCheckGracePeriod")
+	done, err := change(r, "Created the group.", in)
+	if err != nil || target == nil {
 		return done, err
 	}
-	if _, err := r.Query("autoscaling:PutScalingPolicy", named(r, "PolicyName", "cpu", "PolicyType", tracking,
-		targetValue, target, predefinedMetric+"PredefinedMetricType", cpuMetric)); err != nil {
+	err = r.Exec(&wire.PutScalingPolicyInput{AutoScalingGroupName: groupName(r), PolicyName: new("cpu"),
+		PolicyType: new(tracking), TargetTrackingConfiguration: trackCPU(*target)})
+	if err != nil {
 		return page.Partly(done.URL, "Created the group, but not its scaling policy.", err), nil
 	}
 	return done, nil
@@ -156,35 +143,39 @@ func edit(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	pairs := slices.Concat(postedTemplate(r, g, ""), changedSizes(r),
-		posted(r, "HealthCheckType", "HealthCheckGracePeriod"))
+	in, template := r.Bind(changedSizes(r), "HealthCheckType", "HealthCheckGracePeriod"), postedTemplate(r, g)
+	in.LaunchTemplate, in.MixedInstancesPolicy = template.LaunchTemplate, template.MixedInstancesPolicy
 	if subnets := lookup.Posted(r, subnetsField); !slices.Equal(subnets, subnetsOf(g)) {
 		if len(subnets) == 0 {
 			return page.Outcome{}, errNoSubnet
 		}
-		pairs = append(pairs, "VPCZoneIdentifier", strings.Join(subnets, ","))
+		in.VPCZoneIdentifier = new(strings.Join(subnets, ","))
 	}
-	done, err := change(r, "Saved the group's settings.", "autoscaling:UpdateAutoScalingGroup", pairs...)
+	done, err := change(r, "Saved the group's settings.", in)
 	if err != nil {
 		return done, err
 	}
-	wanted := lookup.Posted(r, targetsField)
-	if err = changeTargets(r, "Attach", wanted, g.TargetGroupARNs); err == nil { // first, so that it keeps serving
-		err = changeTargets(r, "Detach", g.TargetGroupARNs, wanted)
-	}
-	if err != nil {
+	if err := changeTargets(r, g.TargetGroupARNs, lookup.Posted(r, targetsField)); err != nil {
 		return page.Partly(done.URL, "Saved the group's settings, but not all changes of its target groups.", err), nil
 	}
 	return done, nil
 }
 
-// changeTargets attaches or detaches the target groups that are in one list but not in another.
-func changeTargets(r *page.Request, verb string, in, notIn []string) error {
+// changeTargets attaches target groups before it detaches others, so that the group keeps serving.
+func changeTargets(r *page.Request, current, wanted []string) error {
 	const perCall = 10
-	arns := slices.DeleteFunc(slices.Clone(in), func(arn string) bool { return slices.Contains(notIn, arn) })
-	for some := range slices.Chunk(arns, perCall) {
-		params := page.Members(named(r), targetsField+".member", some)
-		if _, err := r.Query("autoscaling:"+verb+"LoadBalancerTargetGroups", params); err != nil {
+	without := func(all, others []string) []string {
+		return slices.DeleteFunc(slices.Clone(all), func(arn string) bool { return slices.Contains(others, arn) })
+	}
+	for some := range slices.Chunk(without(wanted, current), perCall) {
+		err := r.Exec(&wire.AttachLoadBalancerTargetGroupsInput{AutoScalingGroupName: groupName(r), TargetGroupARNs: some})
+		if err != nil {
+			return err
+		}
+	}
+	for some := range slices.Chunk(without(current, wanted), perCall) {
+		err := r.Exec(&wire.DetachLoadBalancerTargetGroupsInput{AutoScalingGroupName: groupName(r), TargetGroupARNs: some})
+		if err != nil {
 			return err
 		}
 	}
@@ -196,12 +187,12 @@ func CapacityAction(r *page.Request, name string) ui.Action {
 	return button(r, name, "Change capacity", "/capacity", "UpdateAutoScalingGroup")
 }
 
-func capacityForm(r *page.Request, g *group) (*ui.Page, error) {
+func capacityForm(_ *page.Request, g *group) (*ui.Page, error) {
 	return &ui.Page{Title: "Change capacity",
 		Intro: "A lower capacity terminates instances. Scaling policies may change the desired capacity again.",
-		Form:  &ui.Form{Submit: "Save", Permission: "autoscaling:UpdateAutoScalingGroup", Fields: sizeFields(r, g)}}, nil
+		Form:  &ui.Form{Submit: "Save", Permission: "autoscaling:UpdateAutoScalingGroup", Fields: sizeFields(g)}}, nil
 }
 
 func changeCapacity(r *page.Request) (page.Outcome, error) {
-	return change(r, "Changed the capacity.", "autoscaling:UpdateAutoScalingGroup", changedSizes(r)...)
+	return change(r, "Changed the capacity.", changedSizes(r))
 }

@@ -103,12 +103,13 @@ func (h *Health) checkTemplate(id, version string) {
 	}
 	data := query.Val(query.Val(v).LaunchTemplateData)
 	if image := query.Val(data.ImageId); strings.HasPrefix(image, "ami-") { // and not a parameter's name
-		images, err := lookup.ImagesP(h.r, page.Params("ImageId.1", image))
+		images, err := lookup.Images(h.r, ec2.DescribeImagesInput{ImageIds: []string{image}})
 		if h.missing(err) || err == nil && len(images) == 0 {
 			h.cannotLaunch("Its image " + image + " is no longer available.")
 		}
 	}
-	if key := query.Val(data.KeyName); key != "" && h.missing(h.r.Do("ec2:DescribeKeyPairs", "KeyName.1", key)) {
+	key := query.Val(data.KeyName)
+	if key != "" && h.missing(h.r.Exec(&ec2.DescribeKeyPairsInput{KeyNames: []string{key}})) {
 		h.cannotLaunch("Its key pair " + key + " has been deleted.")
 	}
 }
@@ -171,14 +172,14 @@ func (h *Health) judge() {
 // readActivities reports a failed launch if the group needs instances. It returns whether the group has recently
 // replaced a member that failed its checks.
 func (h *Health) readActivities(short bool) (replaced bool) {
-	out, err := page.Call[wire.DescribeScalingActivitiesOutput](h.r, "autoscaling:DescribeScalingActivities",
-		page.Params("AutoScalingGroupName", *h.g.AutoScalingGroupName, "MaxRecords", "20"))
+	out, err := h.r.Call[wire.DescribeScalingActivitiesOutput](
+		&wire.DescribeScalingActivitiesInput{AutoScalingGroupName: h.g.AutoScalingGroupName, MaxRecords: new(int64(20))})
 	h.unknown = cmp.Or(h.unknown, err)
 	since := h.r.Now().Add(-recent)
 	if f := h.refresh; f != nil && f.StartTime.After(since) { // earlier members had another version
 		since = *f.StartTime
 	}
-	for _, a := range query.Val(out).Activities {
+	for _, a := range out.Activities {
 		launch := strings.HasPrefix(query.Val(a.Description), "Launching")
 		if short && launch && a.EndTime != nil { // the latest attempt that has ended
 			if short = false; *a.StatusCode != "Successful" && !a.StartTime.Before(since) {
@@ -237,7 +238,7 @@ func (h *Health) readInstances(members []wire.Instance) map[string]*ec2.Instance
 	}
 	found := map[string]*ec2.Instance{}
 	if ids != nil {
-		all, _ := lookup.InstancesP(h.r, lookup.FiltersP("instance-id", strings.Join(ids, ",")))
+		all, _ := lookup.Instances(h.r, ec2.DescribeInstancesInput{Filters: lookup.Only("instance-id", ids)})
 		for n := range all {
 			found[*all[n].InstanceId] = &all[n]
 		}

@@ -18,10 +18,10 @@ const (
 	simple   = "SimpleScaling"
 )
 
-func describePolicies(r *page.Request, name string) ([]wire.ScalingPolicy, error) {
-	out, err := page.Call[wire.DescribePoliciesOutput](r, "autoscaling:DescribePolicies",
-		named(r, "PolicyNames.member.1", name, "MaxRecords", "50")) // a group has no more
-	return query.Val(out).ScalingPolicies, err
+func describePolicies(r *page.Request, names ...string) ([]wire.ScalingPolicy, error) {
+	out, err := r.Call[wire.DescribePoliciesOutput](&wire.DescribePoliciesInput{AutoScalingGroupName: groupName(r),
+		PolicyNames: names, MaxRecords: new(int64(50))}) // a group has no more
+	return out.ScalingPolicies, err
 }
 
 // policyFromURL returns the policy that the URL names, or nil if it names none.
@@ -56,7 +56,7 @@ func effect(p *wire.ScalingPolicy) ui.Value {
 }
 
 func policies(r *page.Request, name string) ui.Component {
-	all, err := describePolicies(r, "")
+	all, err := describePolicies(r)
 	t := ui.Table{Label: "Scaling policies", Columns: []string{"Name", "Type", "Effect", "Enabled", "Alarms", ""},
 		Empty: ui.Empty{Text: "No policies. Add one to let the group grow and shrink with its load."}}
 	for _, p := range all {
@@ -90,11 +90,11 @@ func deletePolicyForm(r *page.Request, _ *group) (*ui.Page, error) {
 	if *p.PolicyType == tracking {
 		alarms = "Its alarms are deleted too."
 	}
-	return &ui.Page{Title: "Delete the policy " + *p.PolicyName + "?",
-		Intro: "The group keeps its current capacity. " + alarms,
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "autoscaling:DeletePolicy"}}, nil
+	return ui.Confirmation{Verb: "Delete", What: "the policy " + *p.PolicyName, Permission: "autoscaling:DeletePolicy",
+		Effect: "The group keeps its current capacity. " + alarms}.Page(), nil
 }
 
 func deletePolicy(r *page.Request) (page.Outcome, error) {
-	return change(r, "Deleted the policy.", "autoscaling:DeletePolicy", "PolicyName", r.FormValue("policy"))
+	return change(r, "Deleted the policy.",
+		&wire.DeletePolicyInput{AutoScalingGroupName: groupName(r), PolicyName: new(r.FormValue("policy"))})
 }

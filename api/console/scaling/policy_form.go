@@ -3,9 +3,7 @@ package scaling
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,16 +14,29 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 const (
-	configuration    = "TargetTrackingConfiguration."
-	targetValue      = configuration + "TargetValue"
-	predefinedMetric = configuration + "PredefinedMetricSpecification."
+	configuration = "TargetTrackingConfiguration."
+	targetValue   = configuration + "TargetValue"
 
 	cpuMetric    = "ASGAverageCPUUtilization"
 	customMetric = "custom"
 )
+
+func trackCPU(percent float64) *wire.TargetTrackingConfiguration {
+	return &wire.TargetTrackingConfiguration{TargetValue: &percent,
+		PredefinedMetricSpecification: &wire.PredefinedMetricSpecification{PredefinedMetricType: new(cpuMetric)}}
+}
+
+// checkCPUTarget refuses a load that no group can keep, which the API accepts. percent may be nil.
+func checkCPUTarget(field string, percent *float64) error {
+	if percent != nil && (*percent < 1 || *percent > 100) {
+		return page.Invalid(field, "Enter a number from 1 to 100.")
+	}
+	return nil
+}
 
 // metricField offers the predefined metrics. A value is a type, and for requests also a blank and the ResourceLabel.
 func metricField(r *page.Request, g *group, c *wire.TargetTrackingConfiguration) ui.Field {
@@ -72,8 +83,7 @@ func policyFields(r *page.Request, g *group, kind string, p *wire.ScalingPolicy)
 	warmup := optionalInteger("EstimatedInstanceWarmup", "Warm-up in seconds", p.EstimatedInstanceWarmup,
 		"How long a new instance runs before its metrics count. Leave it empty for the group's default.")
 	if kind == tracking {
-		c := cmp.Or(p.TargetTrackingConfiguration, &wire.TargetTrackingConfiguration{TargetValue: new(50.0),
-			PredefinedMetricSpecification: &wire.PredefinedMetricSpecification{PredefinedMetricType: new(cpuMetric)}})
+		c := cmp.Or(p.TargetTrackingConfiguration, trackCPU(50))
 		return []ui.Field{metricField(r, g, c),
 			{Name: targetValue, Label: "Target value", Required: true, Value: bound(c.TargetValue, ""),
 				Causes: []string{"target value", "TargetValue"}},
@@ -124,9 +134,8 @@ func policyForm(r *page.Request, g *group) (*ui.Page, error) {
 	return p, nil
 }
 
-// addSteps adds the lines of the field Steps to params.
-func addSteps(params url.Values, text string) error {
-	var steps []wire.StepAdjustment
+// parseSteps reads the lines of the field Steps.
+func parseSteps(text string) (steps []wire.StepAdjustment, _ error) {
 	for line := range strings.Lines(text) {
 		words := strings.Fields(line)
 		if len(words) == 0 {
@@ -137,7 +146,7 @@ func addSteps(params url.Values, text string) error {
 		upper, err2 := strconv.ParseFloat(words[1], 64)
 		adjustment, err3 := strconv.ParseInt(words[2], 10, 32)
 		if len(words) != 5 || cmp.Or(err1, err2, err3) != nil || !(lower < upper) {
-			return page.Invalid("Steps", "The line %q needs a lower bound, a higher upper bound and a whole number.",
+			return nil, page.Invalid("Steps", "The line %q needs a lower bound, a higher upper bound and a whole number.",
 				strings.TrimSpace(line))
 		}
 		s := wire.StepAdjustment{ScalingAdjustment: &adjustment}
@@ -149,8 +158,7 @@ func addSteps(params url.Values, text string) error {
 		}
 		steps = append(steps, s)
 	}
-	lookup.Encode(params, "StepAdjustments", ".member.", steps)
-	return nil
+	return steps, nil
 }
 
 // putPolicy sends the settings that the form does not show too, because the API replaces the whole policy.
@@ -161,27 +169,41 @@ func putPolicy(r *page.Request) (page.Outcome, error) {
 	}
 	if old == nil {
 		old = &wire.ScalingPolicy{PolicyName: new(r.Value("PolicyName")), PolicyType: new(r.Value("PolicyType"))}
-		if same, err := describePolicies(r, *old.PolicyName); err != nil {
-			return page.Outcome{}, err
-		} else if len(same) > 0 || *old.PolicyName == "" {
-			return page.Outcome{}, page.Invalid("PolicyName", "Enter a name that no other policy of the group has.")
+		all, err := describePolicies(r)
+		same := func(p wire.ScalingPolicy) bool { return *p.PolicyName == *old.PolicyName }
+		if err != nil || slices.ContainsFunc(all, same) || *old.PolicyName == "" {
+			return page.Outcome{}, cmp.Or(err,
+				page.Invalid("PolicyName", "Enter a name that no other policy of the group has."))
 		}
 	}
-	params := named(r, append(posted(r, "EstimatedInstanceWarmup", "AdjustmentType", "ScalingAdjustment", "Cooldown",
-		targetValue, configuration+"DisableScaleIn"), "PolicyName", *old.PolicyName, "PolicyType", *old.PolicyType,
-		"Enabled", cmp.Or(r.Value("Enabled"), "false"), "MetricAggregationType", query.Val(old.MetricAggregationType))...)
+	in := r.Bind(&wire.PutScalingPolicyInput{AutoScalingGroupName: groupName(r), PolicyName: old.PolicyName,
+		PolicyType: old.PolicyType, Enabled: new(r.Checked("Enabled")), MetricAggregationType: old.MetricAggregationType},
+		"EstimatedInstanceWarmup", "AdjustmentType", "ScalingAdjustment", "Cooldown", targetValue,
+		configuration+"DisableScaleIn")
 	if r.Value("AdjustmentType") == percentChange {
-		lookup.Encode(params, "MinAdjustmentMagnitude", "", old.MinAdjustmentMagnitude)
+		in.MinAdjustmentMagnitude = old.MinAdjustmentMagnitude
 	}
-	if metric, label, _ := strings.Cut(r.Value("Metric"), " "); metric == customMetric {
-		lookup.Encode(params, configuration+"CustomizedMetricSpecification", ".member.",
-			query.Val(old.TargetTrackingConfiguration).CustomizedMetricSpecification)
-	} else {
-		maps.Copy(params, page.Params(predefinedMetric+"PredefinedMetricType", metric,
-			predefinedMetric+"ResourceLabel", label))
+	in.StepAdjustments, err = parseSteps(r.Text("Steps"))
+	if err == nil && in.TargetTrackingConfiguration != nil {
+		err = setMetric(r, in.TargetTrackingConfiguration, old)
 	}
-	if err = addSteps(params, r.Text("Steps")); err == nil {
-		_, err = r.Query("autoscaling:PutScalingPolicy", params)
+	if err != nil {
+		return page.Outcome{}, err
 	}
-	return page.Done(Link(r.FormValue("name")).URL, "Saved the policy %s.", *old.PolicyName), err
+	return change(r, "Saved the policy "+*old.PolicyName+".", in)
+}
+
+// setMetric gives c the choice of metricField.
+func setMetric(r *page.Request, c *wire.TargetTrackingConfiguration, old *wire.ScalingPolicy) error {
+	metric, label, _ := strings.Cut(r.Value("Metric"), " ")
+	if metric == customMetric {
+		c.CustomizedMetricSpecification = query.Val(old.TargetTrackingConfiguration).CustomizedMetricSpecification
+		return nil
+	}
+	c.PredefinedMetricSpecification = &wire.PredefinedMetricSpecification{PredefinedMetricType: &metric,
+		ResourceLabel: service.Optional(label)}
+	if metric == cpuMetric {
+		return checkCPUTarget(targetValue, c.TargetValue)
+	}
+	return nil
 }

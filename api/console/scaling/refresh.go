@@ -2,7 +2,6 @@ package scaling
 
 import (
 	"cmp"
-	"slices"
 	"strconv"
 
 	"eucad/api/autoscaling/wire"
@@ -10,6 +9,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 const (
@@ -26,8 +26,8 @@ func RollOutAction(r *page.Request, name, version string) ui.Action {
 
 // latestRefresh returns nil if the group has never had one.
 func latestRefresh(r *page.Request, g *group) (*wire.InstanceRefresh, error) {
-	out, err := page.Call[wire.DescribeInstanceRefreshesOutput](r, "autoscaling:DescribeInstanceRefreshes",
-		page.Params("AutoScalingGroupName", *g.AutoScalingGroupName, "MaxRecords", "1"))
+	out, err := r.Call[wire.DescribeInstanceRefreshesOutput](
+		&wire.DescribeInstanceRefreshesInput{AutoScalingGroupName: g.AutoScalingGroupName, MaxRecords: new(int64(1))})
 	if err != nil || len(out.InstanceRefreshes) == 0 {
 		return nil, err
 	}
@@ -83,10 +83,10 @@ func Occupied(r *page.Request, g *wire.AutoScalingGroup) ui.Component {
 }
 
 func refreshForm(r *page.Request, g *group) (*ui.Page, error) {
-	p := &ui.Page{Title: "Roll out a version"}
+	c := ui.Confirmation{Verb: "Roll out", Title: "Roll out a version", Permission: startRefresh}
 	if notice := Occupied(r, g); notice != nil {
-		p.Body = []ui.Component{notice}
-		return p, nil
+		c.Body, c.Refused = []ui.Component{notice}, true
+		return c.Page(), nil
 	}
 	id, version := TemplateOf(g)
 	if numbered(g) {
@@ -97,15 +97,16 @@ func refreshForm(r *page.Request, g *group) (*ui.Page, error) {
 	least.Help = "At 100, an instance is terminated only after its successor has passed its health checks."
 	most := lookup.Integer("Preferences.MaxHealthyPercentage", "Maximum healthy percentage", maxHealthy)
 	most.Help = "A higher percentage replaces more instances at once, and needs quota for them."
-	fields := append(templateFields(r, g, id, cmp.Or(r.Value("version"), version)), least, most,
+	c.Fields = append(templateFields(r, g, id, cmp.Or(r.Value("version"), version)), least, most,
 		ui.Field{Name: "Preferences.InstanceWarmup", Label: "Warm-up in seconds", Type: ui.Integer,
 			Placeholder: strconv.FormatInt(query.Val(cmp.Or(g.DefaultInstanceWarmup, g.HealthCheckGracePeriod)), 10),
 			Help:        "How long a new instance runs before it counts. Leave it empty for the group's default."},
 		ui.Field{Name: "Preferences.SkipMatching", Label: "Keep instances that are up to date", Type: ui.Checkbox})
-	p.Intro = "This starts an instance refresh, which replaces the group's instances step by step. " +
+	c.Effect = "This starts an instance refresh, which replaces the group's instances step by step. " +
 		"The group keeps the chosen version when all of them have it."
-	p.Body = []ui.Component{ui.Details{{Label: "Launches from", Value: launchSource(g)}}}
-	p.Form = &ui.Form{Submit: "Roll out", Danger: true, Permission: startRefresh, Dynamic: true, Fields: fields}
+	c.Body = []ui.Component{ui.Details{{Label: "Launches from", Value: launchSource(g)}}}
+	p := c.Page()
+	p.Form.Dynamic = true
 	return p, nil
 }
 
@@ -114,19 +115,20 @@ func refresh(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	return change(r, "Started the rollout.", startRefresh, append(postedTemplate(r, g, "DesiredConfiguration."),
-		posted(r, "Preferences.MinHealthyPercentage", "Preferences.MaxHealthyPercentage", "Preferences.InstanceWarmup",
-			"Preferences.SkipMatching")...)...)
+	in := &wire.StartInstanceRefreshInput{AutoScalingGroupName: g.AutoScalingGroupName,
+		DesiredConfiguration: service.Optional(postedTemplate(r, g))}
+	return change(r, "Started the rollout.", r.Bind(in, "Preferences.MinHealthyPercentage",
+		"Preferences.MaxHealthyPercentage", "Preferences.InstanceWarmup", "Preferences.SkipMatching"))
 }
 
 // RollOut starts to replace a group's instances by those of a version of its template, without a loss of capacity.
 // It succeeds if that version is already being rolled out, as after a double click.
 func RollOut(r *page.Request, g *wire.AutoScalingGroup, version string) error {
 	id, _ := TemplateOf(g)
-	err := r.Do(startRefresh, slices.Concat(templateParams(g, "DesiredConfiguration.", id, version), []string{
-		"AutoScalingGroupName", *g.AutoScalingGroupName, "Preferences.AutoRollback", strconv.FormatBool(numbered(g)),
-		"Preferences.MinHealthyPercentage", strconv.Itoa(minHealthy),
-		"Preferences.MaxHealthyPercentage", strconv.Itoa(maxHealthy)})...)
+	err := r.Exec(&wire.StartInstanceRefreshInput{AutoScalingGroupName: g.AutoScalingGroupName,
+		DesiredConfiguration: new(withTemplate(g, id, version)), Preferences: &wire.RefreshPreferences{
+			AutoRollback: new(numbered(g)), MinHealthyPercentage: new(int64(minHealthy)),
+			MaxHealthyPercentage: new(int64(maxHealthy))}})
 	if err == nil {
 		return nil
 	}
@@ -140,11 +142,11 @@ func RollOut(r *page.Request, g *wire.AutoScalingGroup, version string) error {
 }
 
 func cancelRefresh(r *page.Request) (page.Outcome, error) {
-	_, err := r.Query("autoscaling:CancelInstanceRefresh", named(r))
+	err := r.Exec(&wire.CancelInstanceRefreshInput{AutoScalingGroupName: groupName(r)})
 	return page.Done(r.Back(), "Cancelling the rollout. The instances that it has replaced are not restored."), err
 }
 
 func rollBack(r *page.Request) (page.Outcome, error) {
-	_, err := r.Query("autoscaling:RollbackInstanceRefresh", named(r))
+	err := r.Exec(&wire.RollbackInstanceRefreshInput{AutoScalingGroupName: groupName(r)})
 	return page.Done(r.Back(), "Rolling back to the previous version."), err
 }

@@ -6,8 +6,6 @@ package scaling
 
 import (
 	"cmp"
-	"maps"
-	"net/url"
 	"strings"
 
 	"eucad/api/autoscaling/wire"
@@ -48,10 +46,8 @@ var parent = ui.Link("Auto Scaling groups", base)
 // Link returns a link to a group's page.
 func Link(name string) ui.Value { return ui.Link(name, page.URL(base+"/detail", "name", name)) }
 
-// named returns parameters for an action on the group that the URL names.
-func named(r *page.Request, pairs ...string) url.Values {
-	return page.Params(append(pairs, "AutoScalingGroupName", r.FormValue("name"))...)
-}
+// groupName returns that of the group in the URL.
+func groupName(r *page.Request) *string { return new(r.FormValue("name")) }
 
 // button leads to another page about a group. pairs are further parameters.
 func button(r *page.Request, name, label, path, action string, pairs ...string) ui.Action {
@@ -75,27 +71,19 @@ func about(build func(*page.Request, *group) (*ui.Page, error)) page.Builder {
 	}
 }
 
-func describe(r *page.Request, in url.Values) (all []wire.AutoScalingGroup, _ error) {
-	for {
-		out, err := page.Call[wire.DescribeAutoScalingGroupsOutput](r, "autoscaling:DescribeAutoScalingGroups", in)
-		if err != nil {
-			return nil, err
-		}
-		if all = append(all, out.AutoScalingGroups...); out.NextToken == nil {
-			return all, nil
-		}
-		in.Set("NextToken", *out.NextToken)
-	}
+func describe(r *page.Request, in wire.DescribeAutoScalingGroupsInput) ([]group, error) {
+	in.MaxRecords = new(int64(100))
+	return r.All(&in, func(out *wire.DescribeAutoScalingGroupsOutput) []group { return out.AutoScalingGroups })
 }
 
 // List returns the account's groups, without their instances.
 func List(r *page.Request) ([]wire.AutoScalingGroup, error) {
-	params := page.Params("MaxRecords", "100", "IncludeInstances", "false")
+	in := wire.DescribeAutoScalingGroupsInput{IncludeInstances: new(false)}
 	return page.Items(r, page.Collection[wire.AutoScalingGroup]{Name: "Auto Scaling groups", Table: "autoscaling_group",
 		Key: func(x *wire.AutoScalingGroup) (id, order string) {
 			return *x.AutoScalingGroupARN, *x.AutoScalingGroupName
 		},
-		List: func([]string) ([]wire.AutoScalingGroup, error) { return describe(r, maps.Clone(params)) }})
+		List: func([]string) ([]wire.AutoScalingGroup, error) { return describe(r, in) }})
 }
 
 // Named returns the groups of one page of a list, by their names.
@@ -103,7 +91,7 @@ func Named(r *page.Request, names []string) (map[string]*wire.AutoScalingGroup, 
 	if len(names) == 0 {
 		return nil, nil
 	}
-	groups, err := describe(r, page.Members(page.Params(), "AutoScalingGroupNames.member", names))
+	groups, err := describe(r, wire.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: names})
 	byName := map[string]*wire.AutoScalingGroup{}
 	for i, g := range groups {
 		byName[*g.AutoScalingGroupName] = &groups[i]
@@ -113,8 +101,11 @@ func Named(r *page.Request, names []string) (map[string]*wire.AutoScalingGroup, 
 
 // Find returns the group that has a name.
 func Find(r *page.Request, name string) (*wire.AutoScalingGroup, error) {
-	found, err := describe(r, page.Params("AutoScalingGroupNames.member.1", name))
-	if len(found) == 0 || name == "" {
+	if name == "" {
+		return nil, page.ErrNotFound
+	}
+	found, err := describe(r, wire.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{name}})
+	if len(found) == 0 {
 		return nil, cmp.Or(err, page.ErrNotFound)
 	}
 	return &found[0], nil
@@ -154,7 +145,7 @@ func (s Sources) list(r *page.Request) (*ui.Page, error) {
 	read := func(rows *page.Rows) error {
 		groups, err := List(r)
 		if rows.Volatile {
-			groups, err = describe(r, page.Params("MaxRecords", "100"))
+			groups, err = describe(r, wire.DescribeAutoScalingGroupsInput{})
 		}
 		for _, g := range groups {
 			name := *g.AutoScalingGroupName

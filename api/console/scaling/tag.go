@@ -8,27 +8,39 @@ import (
 	"eucad/api/console/ui"
 	ec2 "eucad/api/ec2/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 var tagEditor = &tagform.Editor{Path: base, Link: Link,
 	AddAction: "autoscaling:CreateOrUpdateTags", RemoveAction: "autoscaling:DeleteTags",
-	AddInput:    func(_ string, t tagform.Tag) any { return t },
-	RemoveInput: func(_, key string) any { return tagform.Tag{Key: key} },
-	Call: func(r *page.Request, action string, in any) error {
-		const item = "Tags.member.1."
+	AddInput: func(name string, t tagform.Tag) any {
+		return &wire.CreateOrUpdateTagsInput{Tags: []wire.Tag{{ResourceId: &name, ResourceType: new(taggedType),
+			Key: &t.Key, Value: service.Optional(t.Value), PropagateAtLaunch: new(true)}}}
+	},
+	RemoveInput: func(name, key string) any {
+		return &wire.DeleteTagsInput{Tags: []wire.Tag{{ResourceId: &name, ResourceType: new(taggedType), Key: &key}}}
+	},
+	Call: func(r *page.Request, _ string, in any) error {
 		g, err := fromURL(r)
 		if err != nil {
 			return err
 		}
-		t, propagate := in.(tagform.Tag), "true"
-		for _, old := range g.Tags {
-			if *old.Key == t.Key && !query.Val(old.PropagateAtLaunch) {
-				propagate = "false"
-			}
+		if added, ok := in.(*wire.CreateOrUpdateTagsInput); ok {
+			keepPropagation(&added.Tags[0], g)
 		}
-		return r.Do(action, item+"ResourceId", *g.AutoScalingGroupName, item+"ResourceType", "auto-scaling-group",
-			item+"Key", t.Key, item+"Value", t.Value, item+"PropagateAtLaunch", propagate)
+		return r.Exec(in)
 	}}
+
+const taggedType = "auto-scaling-group"
+
+// keepPropagation gives t the setting of the tag that it replaces, because the form does not show that.
+func keepPropagation(t *wire.Tag, g *group) {
+	for _, old := range g.Tags {
+		if *old.Key == *t.Key {
+			t.PropagateAtLaunch = new(query.Val(old.PropagateAtLaunch))
+		}
+	}
+}
 
 func tagSection(r *page.Request, g *group) ui.Section {
 	var tags []tagform.Tag

@@ -7,6 +7,7 @@ import (
 
 	"eucad/api/console/balancer"
 	"eucad/api/console/ui"
+	classic "eucad/api/elb/wire"
 	elbv2 "eucad/api/elbv2/wire"
 	lb "eucad/net/balancer"
 	"eucad/store/cloud"
@@ -25,12 +26,12 @@ const unregistered lb.State = "not registered"
 
 // mayReadTargets asks the API once for each kind of source, because a list of groups can have many.
 func (c *Checker) mayReadTargets(source string) error {
-	action, parameter := "elbv2:DescribeTargetHealth", "TargetGroupArn"
+	action, in := "DescribeTargetHealth", any(&elbv2.DescribeTargetHealthInput{TargetGroupArn: &source})
 	if !strings.HasPrefix(source, "arn:") {
-		action, parameter = "elb:DescribeInstanceHealth", "LoadBalancerName"
+		action, in = "DescribeInstanceHealth", &classic.DescribeInstanceHealthInput{LoadBalancerName: &source}
 	}
 	if _, asked := c.denials[action]; !asked {
-		err := c.r.Do(action, parameter, source)
+		err := c.r.Exec(in)
 		if err != nil && !ui.Denied(err) {
 			return err
 		}

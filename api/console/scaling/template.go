@@ -11,6 +11,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 type templateSpec = wire.LaunchTemplateSpecification
@@ -32,14 +33,14 @@ func numbered(g *group) bool {
 	return err == nil
 }
 
-// templateParams names a template for a group. A group with a mixed instances policy keeps the rest of that.
-func templateParams(g *group, prefix, id, version string) []string {
-	if g.MixedInstancesPolicy != nil {
-		prefix += "MixedInstancesPolicy.LaunchTemplate.LaunchTemplateSpecification."
-	} else {
-		prefix += "LaunchTemplate."
+// withTemplate names a template for a group. A group with a mixed instances policy keeps the rest of that.
+func withTemplate(g *group, id, version string) wire.DesiredConfiguration {
+	spec := &templateSpec{LaunchTemplateId: &id, Version: service.Optional(version)}
+	if g.MixedInstancesPolicy == nil {
+		return wire.DesiredConfiguration{LaunchTemplate: spec}
 	}
-	return []string{prefix + "LaunchTemplateId", id, prefix + "Version", version}
+	return wire.DesiredConfiguration{MixedInstancesPolicy: &wire.MixedInstancesPolicy{
+		LaunchTemplate: &wire.LaunchTemplate{LaunchTemplateSpecification: spec}}}
 }
 
 func templateLink(t *templateSpec) ui.Value {
@@ -130,11 +131,11 @@ func templateFields(r *page.Request, g *group, id, version string) []ui.Field {
 	return []ui.Field{template, versions}
 }
 
-// postedTemplate returns the parameters for the form's template and version, or none if the group already has them.
-func postedTemplate(r *page.Request, g *group, prefix string) []string {
+// postedTemplate returns the form's template and version, or the zero value if the group already has them.
+func postedTemplate(r *page.Request, g *group) wire.DesiredConfiguration {
 	id, version := r.Value(templateField), r.Value(versionField)
 	if oldID, oldVersion := TemplateOf(g); id == "" || id == oldID && version == oldVersion {
-		return nil
+		return wire.DesiredConfiguration{}
 	}
-	return templateParams(g, prefix, id, version)
+	return withTemplate(g, id, version)
 }

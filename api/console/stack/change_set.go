@@ -24,10 +24,8 @@ func changeSetStatus(creation, execution *string) ui.Value {
 }
 
 func changeSetList(r *page.Request, s *wire.Stack) []ui.Component {
-	all, err := collect(r, "ListChangeSets", about(*s.StackId),
-		func(out *wire.ListChangeSetsOutput) ([]wire.ChangeSetSummary, *string) {
-			return out.Summaries, out.NextToken
-		})
+	all, err := r.All(&wire.ListChangeSetsInput{StackName: s.StackId},
+		func(out *wire.ListChangeSetsOutput) []wire.ChangeSetSummary { return out.Summaries })
 	t := ui.Table{Label: "Change sets", Columns: []string{"Name", "Status", "Created", "Description"},
 		Empty: ui.Empty{Text: "No change sets. Update creates one, and shows what it would change."}}
 	for _, c := range all {
@@ -84,10 +82,10 @@ func (c change) fate() string {
 
 // describeChangeSet returns a change set, and its changes with those of its nested change sets.
 func describeChangeSet(r *page.Request, id, path string) (set *wire.DescribeChangeSetOutput, all []change, _ error) {
-	own, err := collect(r, "DescribeChangeSet", page.Params("ChangeSetName", id, "IncludePropertyValues", "true"),
-		func(out *wire.DescribeChangeSetOutput) ([]wire.Change, *string) {
+	own, err := r.All(&wire.DescribeChangeSetInput{ChangeSetName: &id, IncludePropertyValues: new(true)},
+		func(out *wire.DescribeChangeSetOutput) []wire.Change {
 			set = out
-			return out.Changes, out.NextToken
+			return out.Changes
 		})
 	for _, item := range own {
 		c := change{item.ResourceChange, path + query.Val(item.ResourceChange.LogicalResourceId)}
@@ -211,39 +209,39 @@ func executeForm(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	warning, groups := losses(changes), findRollouts(r, changes)
-	f := &ui.Form{Submit: "Execute", Permission: prefix + "ExecuteChangeSet",
-		Danger: warning != nil || groups.reversions() != nil || slices.ContainsFunc(groups, rollout.terminates)}
+	c := ui.Confirmation{Verb: "Execute", What: "the change set", Parent: changeSetLink(*set.ChangeSetId),
+		Permission: prefix + "ExecuteChangeSet",
+		Effect:     "This changes the stack " + query.Val(set.StackName) + ", and deletes its other change sets.",
+		Body:       []ui.Component{warning, groups.reversions(), groups.notice(), totals(changes, groups)}}
 	if set.OnStackFailure == nil { // the API refuses both together
-		f.Fields = []ui.Field{keepOnFailure}
+		c.Fields = []ui.Field{keepOnFailure}
 	}
-	return &ui.Page{Title: "Execute the change set?", Parent: changeSetLink(*set.ChangeSetId), Form: f,
-		Intro: "This changes the stack " + query.Val(set.StackName) + ", and deletes its other change sets.",
-		Body:  []ui.Component{warning, groups.reversions(), groups.notice(), totals(changes, groups)}}, nil
+	p := c.Page()
+	p.Form.Danger = warning != nil || groups.reversions() != nil || slices.ContainsFunc(groups, rollout.terminates)
+	return p, nil
 }
 
 func execute(r *page.Request) (page.Outcome, error) {
-	return onChangeSet(r, "ExecuteChangeSet", "/detail", "DisableRollback", r.Value("DisableRollback"),
-		"ClientRequestToken", r.ClientToken())
+	return onChangeSet(r, "/detail", r.Bind(
+		&wire.ExecuteChangeSetInput{ChangeSetName: r.Optional("name"), ClientRequestToken: Token(r)}, "DisableRollback"))
 }
 
 // onChangeSet calls an action on the change set that the URL names, and leads to a page of its stack.
-func onChangeSet(r *page.Request, action, path string, pairs ...string) (page.Outcome, error) {
-	name := []string{"ChangeSetName", r.Value("name")}
-	set, err := page.Call[wire.DescribeChangeSetOutput](r, prefix+"DescribeChangeSet", page.Params(name...))
+func onChangeSet(r *page.Request, path string, in any) (page.Outcome, error) {
+	set, err := r.Call[wire.DescribeChangeSetOutput](&wire.DescribeChangeSetInput{ChangeSetName: r.Optional("name")})
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	return page.Outcome{URL: page.URL(base+path, "name", *set.StackId)}, r.Do(prefix+action, append(pairs, name...)...)
+	return page.Outcome{URL: page.URL(base+path, "name", *set.StackId)}, r.Exec(in)
 }
 
 func deleteChangeSetForm(r *page.Request) (*ui.Page, error) {
 	link := changeSetLink(r.Value("name"))
-	return &ui.Page{Title: "Delete the change set " + link.Text + "?", Parent: link,
-		Intro: "The stack and its resources stay as they are.",
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: prefix + "DeleteChangeSet"}}, nil
+	return ui.Confirmation{Verb: "Delete", What: "the change set " + link.Text, Parent: link,
+		Permission: prefix + "DeleteChangeSet", Effect: "The stack and its resources stay as they are."}.Page(), nil
 }
 
 func deleteChangeSet(r *page.Request) (page.Outcome, error) {
-	next, err := onChangeSet(r, "DeleteChangeSet", "/change-sets")
+	next, err := onChangeSet(r, "/change-sets", &wire.DeleteChangeSetInput{ChangeSetName: r.Optional("name")})
 	return page.Done(next.URL, "Deleted the change set %s.", nameOf(r.Value("name"))), err
 }

@@ -1,7 +1,6 @@
 package stack
 
 import (
-	"net/url"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"eucad/api/console/ui"
 	ec2 "eucad/api/ec2/wire"
 	"eucad/api/query"
+	ssm "eucad/api/ssm/wire"
 )
 
 // maxChoices is the longest list that a parameter gets. With more resources, the first ones are only suggestions.
@@ -21,7 +21,7 @@ const maxChoices = lookup.MaxChoices
 // choices returns the values of an AWS-specific parameter type. It returns none for another type.
 func choices(r *page.Request, kind string) (options []ui.Option, err error) {
 	offer := func(value, label string) { options = append(options, ui.Option{Value: value, Label: label}) }
-	limited := func(filters ...string) url.Values { return lookup.FirstChoices(lookup.FiltersP(filters...)) }
+	limit := new(int64(maxChoices + 1))
 	var f ui.Field
 	switch kind {
 	case "AWS::EC2::AvailabilityZone::Name":
@@ -35,8 +35,8 @@ func choices(r *page.Request, kind string) (options []ui.Option, err error) {
 	case "AWS::EC2::VPC::Id":
 		f, err = lookup.VpcField(r, "")
 	case "AWS::EC2::SecurityGroup::Id", "AWS::EC2::SecurityGroup::GroupName":
-		out, err := page.Call[ec2.DescribeSecurityGroupsOutput](r, "ec2:DescribeSecurityGroups", limited())
-		for _, g := range query.Val(out).SecurityGroups {
+		out, err := r.Call[ec2.DescribeSecurityGroupsOutput](&ec2.DescribeSecurityGroupsInput{MaxResults: limit})
+		for _, g := range out.SecurityGroups {
 			value := *g.GroupId
 			if strings.HasSuffix(kind, "Name") {
 				value = *g.GroupName
@@ -45,13 +45,14 @@ func choices(r *page.Request, kind string) (options []ui.Option, err error) {
 		}
 		return options, err
 	case "AWS::EC2::Instance::Id":
-		all, err := lookup.InstancesP(r, limited("instance-state-name", "pending,running,stopping,stopped"))
+		all, err := lookup.Instances(r, ec2.DescribeInstancesInput{MaxResults: limit,
+			Filters: lookup.Filters("instance-state-name", "pending,running,stopping,stopped")})
 		for _, i := range all {
 			offer(*i.InstanceId, tag.Label(*i.InstanceId, i.Tags))
 		}
 		return options, err
 	case "AWS::EC2::Volume::Id":
-		all, err := lookup.VolumesP(r, limited())
+		all, err := lookup.Volumes(r, ec2.DescribeVolumesInput{MaxResults: limit})
 		for _, v := range all {
 			offer(*v.VolumeId, tag.Label(*v.VolumeId, v.Tags)+" in "+*v.AvailabilityZone)
 		}
@@ -59,10 +60,9 @@ func choices(r *page.Request, kind string) (options []ui.Option, err error) {
 	case "AWS::Route53::HostedZone::Id":
 		return zoneOptions(r)
 	case ssmName:
-		var out struct{ Parameters []struct{ Name string } }
-		err := r.JSON("ssm:DescribeParameters", map[string]any{"MaxResults": 50}, &out)
+		out, err := r.Call[ssm.DescribeParametersOutput](&ssm.DescribeParametersInput{MaxResults: new(int64(50))})
 		for _, p := range out.Parameters {
-			offer(p.Name, p.Name)
+			offer(*p.Name, *p.Name)
 		}
 		return options, err
 	}

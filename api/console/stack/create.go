@@ -21,12 +21,13 @@ func create(r *page.Request) (page.Outcome, error) {
 	if d.refusal != nil || !d.answered() {
 		return page.Outcome{Page: createPage(d)}, d.refusal
 	}
-	in, err := d.input("StackName", r.Value("StackName"), "DisableRollback", r.Value("DisableRollback"),
-		"ClientRequestToken", r.ClientToken())
+	in, err := d.input()
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	out, err := page.Call[wire.CreateStackOutput](r, prefix+"CreateStack", in)
+	out, err := r.Call[wire.CreateStackOutput](r.Bind(&wire.CreateStackInput{ClientRequestToken: Token(r),
+		TemplateBody: in.TemplateBody, TemplateURL: in.TemplateURL, Parameters: in.Parameters, Tags: in.Tags,
+		Capabilities: in.Capabilities, RoleARN: in.RoleARN}, "StackName", "DisableRollback"))
 	if err != nil {
 		return page.Outcome{}, d.explain(err)
 	}
@@ -42,7 +43,7 @@ func updatePage(d *draft) *ui.Page {
 }
 
 func updateForm(r *page.Request) (*ui.Page, error) {
-	s, err := fromURL(r)
+	s, err := FromURL(r)
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +51,7 @@ func updateForm(r *page.Request) (*ui.Page, error) {
 }
 
 func createChangeSet(r *page.Request) (page.Outcome, error) {
-	s, err := fromURL(r)
+	s, err := FromURL(r)
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -61,12 +62,12 @@ func createChangeSet(r *page.Request) (page.Outcome, error) {
 			Text: "This template has other parameters or capabilities. Check them, and submit the form again."})
 		return page.Outcome{Page: p}, d.refusal
 	}
-	in, err := d.input("StackName", *s.StackId, "ChangeSetName", r.Value("ChangeSetName"), "ClientToken", r.ClientToken(),
-		"IncludeNestedStacks", "true")
+	in, err := d.input()
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	out, err := page.Call[wire.CreateChangeSetOutput](r, prefix+"CreateChangeSet", in)
+	in.StackName, in.ClientToken, in.IncludeNestedStacks = s.StackId, Token(r), new(true)
+	out, err := r.Call[wire.CreateChangeSetOutput](r.Bind(in, "ChangeSetName"))
 	if err != nil {
 		return page.Outcome{}, d.explain(err)
 	}

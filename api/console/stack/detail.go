@@ -15,7 +15,7 @@ import (
 // tab returns the builder of one of a stack's pages, which differ only in their bodies.
 func tab(body func(*page.Request, *wire.Stack) []ui.Component) page.Builder {
 	return func(r *page.Request) (*ui.Page, error) {
-		s, err := fromURL(r)
+		s, err := FromURL(r)
 		if err != nil {
 			return nil, err
 		}
@@ -103,9 +103,9 @@ func details(s *wire.Stack) ui.Component {
 
 // resourcesOf returns the stack's resources, except the deleted ones.
 func resourcesOf(r *page.Request, s *wire.Stack) ([]wire.StackResourceSummary, error) {
-	all, err := collect(r, "ListStackResources", about(*s.StackId),
-		func(out *wire.ListStackResourcesOutput) ([]wire.StackResourceSummary, *string) {
-			return out.StackResourceSummaries, out.NextToken
+	all, err := r.All(&wire.ListStackResourcesInput{StackName: s.StackId},
+		func(out *wire.ListStackResourcesOutput) []wire.StackResourceSummary {
+			return out.StackResourceSummaries
 		})
 	return slices.DeleteFunc(all, func(x wire.StackResourceSummary) bool {
 		return *x.ResourceStatus == "DELETE_COMPLETE"
@@ -132,8 +132,8 @@ func resourceList(r *page.Request, s *wire.Stack) []ui.Component {
 }
 
 func templateOf(r *page.Request, s *wire.Stack, stage string) (string, error) {
-	out, err := page.Call[wire.GetTemplateOutput](r, prefix+"GetTemplate", about(*s.StackId, "TemplateStage", stage))
-	return query.Val(query.Val(out).TemplateBody), err
+	out, err := r.Call[wire.GetTemplateOutput](&wire.GetTemplateInput{StackName: s.StackId, TemplateStage: &stage})
+	return query.Val(out.TemplateBody), err
 }
 
 func templateView(r *page.Request, s *wire.Stack) []ui.Component {

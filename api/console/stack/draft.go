@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store/cloud"
 )
 
@@ -30,12 +30,15 @@ type draft struct {
 	stack   *wire.Stack // the one to update, or nil
 	current string      // that stack's template, if the form can hold it
 
-	source  url.Values                     // the template, as the API takes it
+	source  source
 	summary *wire.GetTemplateSummaryOutput // nil if there is no valid template
 	refusal error                          // why it is nil
 
 	choices map[string][]ui.Option // by parameter type
 }
+
+// A source has a template or its URL. It has neither if the stack keeps its template.
+type source struct{ body, url *string }
 
 func newDraft(r *page.Request, s *wire.Stack) *draft {
 	d := &draft{r: r, stack: s, choices: map[string][]ui.Option{}}
@@ -47,45 +50,49 @@ func newDraft(r *page.Request, s *wire.Stack) *draft {
 	if d.source, d.refusal = d.readSource(); d.refusal != nil {
 		return d
 	}
-	in := maps.Clone(d.source)
-	if in.Has("UsePreviousTemplate") {
-		in = about(*s.StackId)
-	}
 	// A false condition may leave an unserved type out, which only the parameters decide.
-	in.Set("TemplateSummaryConfig.TreatUnrecognizedResourceTypesAsWarnings", "true")
-	var err error
-	if d.summary, err = page.Call[wire.GetTemplateSummaryOutput](r, prefix+"GetTemplateSummary", in); err != nil {
+	in := &wire.GetTemplateSummaryInput{TemplateBody: d.source.body, TemplateURL: d.source.url,
+		TemplateSummaryConfig: &wire.TemplateSummaryConfig{TreatUnrecognizedResourceTypesAsWarnings: new(true)}}
+	if d.keepsTemplate() {
+		in.StackName = s.StackId
+	}
+	summary, err := r.Call[wire.GetTemplateSummaryOutput](in)
+	if err != nil {
 		field := "TemplateBody"
-		if in.Has("TemplateURL") {
+		if in.TemplateURL != nil {
 			field = "TemplateURL"
 		}
 		d.refusal = d.explain(page.InField(field, err))
+		return d
 	}
+	d.summary = summary
 	return d
 }
 
-func (d *draft) readSource() (url.Values, error) {
+func (d *draft) keepsTemplate() bool { return d.source == source{} }
+
+func (d *draft) readSource() (source, error) {
 	body, location := d.r.Text("TemplateBody"), d.r.Value("TemplateURL")
 	kept := strings.TrimSpace(body) == "" || textfield.Unchanged(d.r, "TemplateBody", d.current)
 	switch {
 	case location != "" && !kept:
-		return nil, page.Invalid("TemplateURL", "Give either a template or its URL, not both.")
+		return source{}, page.Invalid("TemplateURL", "Give either a template or its URL, not both.")
 	case location != "":
 		if object, ok := strings.CutPrefix(location, "s3://"); ok {
 			location = (&url.URL{Scheme: "https", Host: "s3." + d.r.Site.Region + ".amazonaws.com", Path: object}).String()
 		}
-		return page.Params("TemplateURL", location), nil
+		return source{url: &location}, nil
 	case kept && d.r.Value("TemplateFile") != "": // sent only without JavaScript, and only its name
-		return nil, page.Invalid("TemplateBody", "The file was not read. Paste its text here.")
+		return source{}, page.Invalid("TemplateBody", "The file was not read. Paste its text here.")
 	case kept && d.stack == nil:
-		return nil, page.Invalid("TemplateBody", "Choose a file, paste a template, or enter its URL.")
+		return source{}, page.Invalid("TemplateBody", "Choose a file, paste a template, or enter its URL.")
 	case kept:
-		return page.Params("UsePreviousTemplate", "true"), nil
+		return source{}, nil
 	case len(body) > maxBody:
-		return nil, page.Invalid("TemplateURL",
+		return source{}, page.Invalid("TemplateURL",
 			"The template is larger than 51,200 bytes. Upload it to a bucket, and enter its URL here instead.")
 	}
-	return page.Params("TemplateBody", body), nil
+	return source{body: &body}, nil
 }
 
 var lineNumber = regexp.MustCompile(`\b[Ll]ine (\d+)\b`)
@@ -96,8 +103,8 @@ func (d *draft) explain(err error) error {
 	if !ok || f.Code != validationError || !lineNumber.MatchString(f.Msg) {
 		return err
 	}
-	text := d.source.Get("TemplateBody")
-	if d.source.Has("UsePreviousTemplate") {
+	text := query.Val(d.source.body)
+	if d.keepsTemplate() {
 		text = d.current
 	}
 	lines, n := strings.Split(text, "\n"), ui.Notice{Tone: ui.Bad, Title: "The template is refused"}
@@ -267,45 +274,37 @@ func tagLines(tags []wire.Tag) string {
 	return b.String()
 }
 
-// input returns the members that CreateStack and CreateChangeSet share, and further pairs of names and values.
-func (d *draft) input(pairs ...string) (url.Values, error) {
-	in := page.Params(append(pairs, "RoleARN", d.r.Value("RoleARN"))...)
-	for name := range d.source {
-		in.Set(name, d.source.Get(name))
-	}
-	page.Members(in, "Capabilities.member", d.r.Values("Capabilities"))
-	n := 0
+// input returns the members that CreateStack and CreateChangeSet share.
+func (d *draft) input() (*wire.CreateChangeSetInput, error) {
+	in := &wire.CreateChangeSetInput{TemplateBody: d.source.body, TemplateURL: d.source.url,
+		UsePreviousTemplate: service.Optional(d.keepsTemplate()), RoleARN: d.r.Optional("RoleARN"),
+		Capabilities: d.r.Values("Capabilities")}
 	for _, p := range d.summary.Parameters {
-		if member, value := d.parameterValue(p); member != "" {
-			n++
-			in.Set(fmt.Sprintf("Parameters.member.%d.ParameterKey", n), *p.ParameterKey)
-			in.Set(fmt.Sprintf("Parameters.member.%d.%s", n, member), value)
+		if given := d.parameter(p); given != nil {
+			in.Parameters = append(in.Parameters, *given)
 		}
 	}
 	if textfield.Unchanged(d.r, "Tags", d.tags()) {
 		return in, nil
 	}
-	lines := strings.FieldsFunc(strings.TrimSpace(d.r.Text("Tags")), func(r rune) bool { return r == '\n' })
-	if len(lines) == 0 {
-		in.Set("Tags", "") // an empty list, which removes them
-	}
-	for i, line := range lines {
+	in.Tags = []wire.Tag{} // an empty list removes them
+	for line := range strings.FieldsFuncSeq(strings.TrimSpace(d.r.Text("Tags")), func(r rune) bool { return r == '\n' }) {
 		key, value, ok := strings.Cut(line, "=")
 		if !ok {
 			return nil, page.Invalid("Tags", "Write each tag as key=value.")
 		}
-		in.Set(fmt.Sprintf("Tags.member.%d.Key", i+1), strings.TrimSpace(key))
-		in.Set(fmt.Sprintf("Tags.member.%d.Value", i+1), strings.TrimSpace(value))
+		in.Tags = append(in.Tags, wire.Tag{Key: new(strings.TrimSpace(key)), Value: new(strings.TrimSpace(value))})
 	}
 	return in, nil
 }
 
-// parameterValue returns the member of a wire.Parameter that the user's input sets, or "" for the default.
-func (d *draft) parameterValue(p wire.ParameterDeclaration) (member, value string) {
+// parameter returns what the user has entered for a parameter, or nil for the default.
+func (d *draft) parameter(p wire.ParameterDeclaration) *wire.Parameter {
 	name, previous := "parameter."+*p.ParameterKey, d.previous(*p.ParameterKey)
 	shown := cmp.Or(previous, p.DefaultValue)
 	unchanged := shown != nil && textfield.Unchanged(d.r, name, *shown)
-	if value = strings.TrimSpace(d.r.Text(name)); query.Val(p.NoEcho) {
+	value := strings.TrimSpace(d.r.Text(name))
+	if query.Val(p.NoEcho) {
 		value = d.r.Text(name)
 		unchanged = value == ""
 	} else if strings.HasPrefix(query.Val(p.ParameterType), "List<AWS::") {
@@ -313,9 +312,9 @@ func (d *draft) parameterValue(p wire.ParameterDeclaration) (member, value strin
 	}
 	switch {
 	case !unchanged:
-		return "ParameterValue", value
+		return &wire.Parameter{ParameterKey: p.ParameterKey, ParameterValue: &value}
 	case previous != nil:
-		return "UsePreviousValue", "true"
+		return &wire.Parameter{ParameterKey: p.ParameterKey, UsePreviousValue: new(true)}
 	}
-	return "", ""
+	return nil
 }

@@ -9,8 +9,8 @@ import (
 
 func detectDrift(r *page.Request) (page.Outcome, error) {
 	id := r.Value("name")
-	out, err := page.Call[wire.DetectStackDriftOutput](r, prefix+"DetectStackDrift", about(id))
-	detection := query.Val(query.Val(out).StackDriftDetectionId)
+	out, err := r.Call[wire.DetectStackDriftOutput](&wire.DetectStackDriftInput{StackName: &id})
+	detection := query.Val(out.StackDriftDetectionId)
 	return page.Outcome{URL: page.URL(base+"/drift", "name", id, "detection", detection)}, err
 }
 
@@ -19,8 +19,8 @@ func detectionNotice(r *page.Request) ui.Component {
 	if r.Value("detection") == "" {
 		return nil
 	}
-	out, err := page.Call[wire.DescribeStackDriftDetectionStatusOutput](r, prefix+"DescribeStackDriftDetectionStatus",
-		page.Params("StackDriftDetectionId", r.Value("detection")))
+	out, err := r.Call[wire.DescribeStackDriftDetectionStatusOutput](
+		&wire.DescribeStackDriftDetectionStatusInput{StackDriftDetectionId: r.Optional("detection")})
 	switch {
 	case err != nil:
 		return ui.Failed(err)
@@ -34,9 +34,9 @@ func detectionNotice(r *page.Request) ui.Component {
 
 func driftView(r *page.Request, s *wire.Stack) []ui.Component {
 	notice := detectionNotice(r) // before the results, so that they are complete if it says so
-	all, err := collect(r, "DescribeStackResourceDrifts", about(*s.StackId),
-		func(out *wire.DescribeStackResourceDriftsOutput) ([]wire.StackResourceDrift, *string) {
-			return out.StackResourceDrifts, out.NextToken
+	all, err := r.All(&wire.DescribeStackResourceDriftsInput{StackName: s.StackId},
+		func(out *wire.DescribeStackResourceDriftsOutput) []wire.StackResourceDrift {
+			return out.StackResourceDrifts
 		})
 	t := ui.Table{Label: "Drifted resources", Columns: []string{"Logical ID", "Drift", "Property", "Expected", "Actual"},
 		Empty: ui.Empty{Text: "No changes outside the stack have been found."}}

@@ -10,6 +10,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // Limits of the search for an operation's first failure.
@@ -41,7 +42,8 @@ func (e event) startsRollback() bool {
 }
 
 func describeEvents(r *page.Request, id, token string) (*wire.DescribeStackEventsOutput, error) {
-	return page.Call[wire.DescribeStackEventsOutput](r, prefix+"DescribeStackEvents", about(id, "NextToken", token))
+	return r.Call[wire.DescribeStackEventsOutput](
+		&wire.DescribeStackEventsInput{StackName: &id, NextToken: service.Optional(token)})
 }
 
 // history yields a stack's events, the newest first. It ends at an error, which eventList shows.
@@ -135,7 +137,7 @@ func eventList(r *page.Request, s *wire.Stack) ui.Component {
 	out, err := describeEvents(r, *s.StackId, r.Value("older"))
 	t := ui.Table{Label: "Events", Columns: []string{"Time", "Logical ID", "Status", "Reason"},
 		Empty: ui.Empty{Text: "No events."}}
-	for _, e := range query.Val(out).StackEvents {
+	for _, e := range out.StackEvents {
 		t.Add("", ui.Text(e.Timestamp.UTC().Format("2006-01-02 15:04:05 UTC")),
 			ui.Value{Text: query.Val(e.LogicalResourceId), Note: query.Val(e.ResourceType)}, status(e.ResourceStatus),
 			ui.Text(query.Val(e.ResourceStatusReason)))
@@ -144,7 +146,7 @@ func eventList(r *page.Request, s *wire.Stack) ui.Component {
 	if r.Value("older") != "" {
 		section.Actions = append(section.Actions, r.Action("Latest", latest, ""))
 	}
-	if next := query.Val(out).NextToken; next != nil {
+	if next := out.NextToken; next != nil {
 		section.Actions = append(section.Actions, r.Action("Older", latest+"&"+page.Params("older", *next).Encode(), ""))
 	}
 	return section

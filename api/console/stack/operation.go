@@ -1,7 +1,6 @@
 package stack
 
 import (
-	"net/url"
 	"strconv"
 	"strings"
 
@@ -13,48 +12,55 @@ import (
 	"eucad/store/base/textfile/yamltext"
 )
 
-// confirm returns a form about the stack that the URL names.
-func confirm(r *page.Request, title, intro string, f ui.Form) (*ui.Page, *wire.Stack, error) {
-	s, err := fromURL(r)
+// formAbout returns a form about the stack that the URL names.
+func formAbout(r *page.Request, title, intro string, f ui.Form) (*ui.Page, *wire.Stack, error) {
+	s, err := FromURL(r)
 	if err != nil {
 		return nil, nil, err
 	}
 	return &ui.Page{Title: title, Parent: Link(*s.StackId), Intro: intro, Form: &f}, s, nil
 }
 
-// start begins an operation on the stack that the URL names, and leads to its events.
-func start(r *page.Request, action string, in url.Values) (page.Outcome, error) {
-	s, err := fromURL(r)
+// confirm asks before an operation on the stack that the URL names.
+func confirm(r *page.Request, c ui.Confirmation) (*ui.Page, error) {
+	s, err := FromURL(r)
+	if err != nil {
+		return nil, err
+	}
+	c.Parent = Link(*s.StackId)
+	return c.Page(), nil
+}
+
+// start begins an operation on the stack that the URL names, and leads to its events. input gets the stack's ID.
+func start(r *page.Request, input func(id *string) any) (page.Outcome, error) {
+	s, err := FromURL(r)
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	in.Set("StackName", *s.StackId)
-	if token := r.ClientToken(); token != "" {
-		in.Set("ClientRequestToken", token)
-	}
-	_, err = r.Query(prefix+action, in)
-	return page.Outcome{URL: Link(*s.StackId).URL}, err
+	return page.Outcome{URL: Link(*s.StackId).URL}, r.Exec(input(s.StackId))
 }
 
 func cancelForm(r *page.Request) (*ui.Page, error) {
-	p, _, err := confirm(r, "Cancel the update?",
-		"The stack rolls back to its previous template. The resources that the update has created are deleted.",
-		ui.Form{Submit: "Cancel update", Danger: true, Permission: prefix + "CancelUpdateStack"})
-	return p, err
+	return confirm(r, ui.Confirmation{Verb: "Cancel update", Title: "Cancel the update?",
+		Permission: prefix + "CancelUpdateStack",
+		Effect:     "The stack rolls back to its previous template. The resources that the update has created are deleted."})
 }
 
 func cancel(r *page.Request) (page.Outcome, error) {
-	return start(r, "CancelUpdateStack", url.Values{})
+	return start(r, func(id *string) any {
+		return &wire.CancelUpdateStackInput{StackName: id, ClientRequestToken: Token(r)}
+	})
 }
 
 func rollBackForm(r *page.Request) (*ui.Page, error) {
-	p, _, err := confirm(r, "Roll the stack back?",
-		"The stack returns to its last stable state. The resources that were created since then are deleted.",
-		ui.Form{Submit: "Roll back", Danger: true, Permission: prefix + "RollbackStack"})
-	return p, err
+	return confirm(r, ui.Confirmation{Verb: "Roll back", Title: "Roll the stack back?",
+		Permission: prefix + "RollbackStack",
+		Effect:     "The stack returns to its last stable state. The resources that were created since then are deleted."})
 }
 
-func rollBack(r *page.Request) (page.Outcome, error) { return start(r, "RollbackStack", url.Values{}) }
+func rollBack(r *page.Request) (page.Outcome, error) {
+	return start(r, func(id *string) any { return &wire.RollbackStackInput{StackName: id, ClientRequestToken: Token(r)} })
+}
 
 // failedResources returns f with a checkbox for each resource that has a status, or nothing if none has.
 func failedResources(f ui.Field, all []wire.StackResourceSummary, status string) []ui.Field {
@@ -70,7 +76,7 @@ func failedResources(f ui.Field, all []wire.StackResourceSummary, status string)
 }
 
 func continueForm(r *page.Request) (*ui.Page, error) {
-	p, s, err := confirm(r, "Continue the rollback?", "Fix the cause of its failure first, or skip the resource.",
+	p, s, err := formAbout(r, "Continue the rollback?", "Fix the cause of its failure first, or skip the resource.",
 		ui.Form{Submit: "Continue rollback", Permission: prefix + "ContinueUpdateRollback"})
 	if err != nil {
 		return nil, err
@@ -83,12 +89,14 @@ func continueForm(r *page.Request) (*ui.Page, error) {
 }
 
 func continueRollback(r *page.Request) (page.Outcome, error) {
-	return start(r, "ContinueUpdateRollback",
-		page.Members(url.Values{}, "ResourcesToSkip.member", r.Values("ResourcesToSkip")))
+	return start(r, func(id *string) any {
+		return &wire.ContinueUpdateRollbackInput{StackName: id, ClientRequestToken: Token(r),
+			ResourcesToSkip: r.Values("ResourcesToSkip")}
+	})
 }
 
 func protectionForm(r *page.Request) (*ui.Page, error) {
-	p, s, err := confirm(r, "Termination protection", "A protected stack cannot be deleted. It can still be updated.",
+	p, s, err := formAbout(r, "Termination protection", "A protected stack cannot be deleted. It can still be updated.",
 		ui.Form{Submit: "Save", Permission: prefix + "UpdateTerminationProtection"})
 	if err != nil {
 		return nil, err
@@ -99,9 +107,9 @@ func protectionForm(r *page.Request) (*ui.Page, error) {
 }
 
 func setProtection(r *page.Request) (page.Outcome, error) {
-	id, on := r.Value("name"), r.Value("EnableTerminationProtection") == "true"
+	id, on := r.Value("name"), r.Checked("EnableTerminationProtection")
 	return page.Done(Link(id).URL, "Saved the termination protection."),
-		r.Do(prefix+"UpdateTerminationProtection", "StackName", id, "EnableTerminationProtection", strconv.FormatBool(on))
+		r.Exec(&wire.UpdateTerminationProtectionInput{StackName: &id, EnableTerminationProtection: &on})
 }
 
 // deletionPolicies returns those of the stack's resources, which only its template has. A policy that a function
@@ -128,24 +136,24 @@ func deletionPolicies(r *page.Request, s *wire.Stack) (map[string]any, error) {
 }
 
 func deleteForm(r *page.Request) (*ui.Page, error) {
-	p, s, err := confirm(r, "Delete the stack?",
-		"Its resources are deleted with their data, unless their DeletionPolicy retains them.",
-		ui.Form{Submit: "Delete", Danger: true, Permission: prefix + "DeleteStack"})
+	s, err := FromURL(r)
 	if err != nil {
 		return nil, err
 	}
+	c := ui.Confirmation{Verb: "Delete", What: "the stack", Parent: Link(*s.StackId), Permission: prefix + "DeleteStack"}
 	if query.Val(s.EnableTerminationProtection) {
-		p.Intro, p.Form = "", nil
-		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Text: "The stack is protected against deletion.",
-			Actions: []ui.Action{button(r, "Termination protection", "/protection", *s.StackId, "UpdateTerminationProtection")}}}
-		return p, nil
+		lift := button(r, "Termination protection", "/protection", *s.StackId, "UpdateTerminationProtection")
+		c.Refused, c.Body = true, []ui.Component{
+			ui.Notice{Tone: ui.Warning, Text: "The stack is protected against deletion.", Actions: []ui.Action{lift}}}
+		return c.Page(), nil
 	}
 	all, listErr := resourcesOf(r, s)
 	policies, policyErr := deletionPolicies(r, s)
-	deleted := ui.Notice{Tone: ui.Bad, Title: "This deletes:", Items: []ui.Value{p.Parent}}
+	c.Effect = "Its resources are deleted with their data, unless their DeletionPolicy retains them."
+	c.Items = []ui.Value{c.Parent}
 	kept := ui.Notice{Tone: ui.Neutral, Title: "This keeps:"}
 	for _, x := range all {
-		item, list := physical(r, x.ResourceType, x.PhysicalResourceId), &deleted
+		item, list := physical(r, x.ResourceType, x.PhysicalResourceId), &c.Items
 		item.Note = *x.LogicalResourceId + ", " + *x.ResourceType
 		if *x.ResourceType == stackType {
 			item.Note += ", with its resources"
@@ -153,27 +161,30 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 		switch policies[*x.LogicalResourceId] {
 		case nil, "Delete":
 		case "Retain", "RetainExceptOnCreate":
-			list = &kept
+			list = &kept.Items
 		case "Snapshot":
 			item.Note += ", after a snapshot"
 		default:
 			item.Note += ", unless its computed DeletionPolicy retains it"
 		}
 		if item.Text != "" {
-			list.Items = append(list.Items, item)
+			*list = append(*list, item)
 		}
 	}
-	p.Body = []ui.Component{orFailure(nil, listErr), orFailure(nil, policyErr), deleted}
+	c.Body = []ui.Component{orFailure(nil, listErr), orFailure(nil, policyErr)}
 	if kept.Items != nil {
-		p.Body = append(p.Body, kept)
+		c.Body = append(c.Body, kept)
 	}
 	if *s.StackStatus == "DELETE_FAILED" {
-		p.Form.Fields = failedResources(ui.Field{Name: "RetainResources", Label: "Resources to keep",
+		c.Fields = failedResources(ui.Field{Name: "RetainResources", Label: "Resources to keep",
 			Help: "These could not be deleted. Those that you choose stay outside the stack."}, all, "DELETE_FAILED")
 	}
-	return p, nil
+	return c.Page(), nil
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
-	return start(r, "DeleteStack", page.Members(url.Values{}, "RetainResources.member", r.Values("RetainResources")))
+	return start(r, func(id *string) any {
+		return &wire.DeleteStackInput{StackName: id, ClientRequestToken: Token(r),
+			RetainResources: r.Values("RetainResources")}
+	})
 }

@@ -47,9 +47,9 @@ func findRollouts(r *page.Request, changes []change) (all rollouts) {
 	}
 	const maxNames = 50 // the API's limit
 	// After a failure, the preview only lacks the numbers.
-	out, _ := page.Call[scaling.DescribeAutoScalingGroupsOutput](r, "autoscaling:DescribeAutoScalingGroups",
-		page.Members(page.Params(), "AutoScalingGroupNames.member", names[:min(len(names), maxNames)]))
-	for _, g := range query.Val(out).AutoScalingGroups {
+	out, _ := r.Call[scaling.DescribeAutoScalingGroupsOutput](
+		&scaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: names[:min(len(names), maxNames)]})
+	for _, g := range out.AutoScalingGroups {
 		if i := slices.Index(names, *g.AutoScalingGroupName); i >= 0 {
 			all[i].instances = len(g.Instances)
 			known := resource.AsValues(parse(all[i].BeforeContext)).String("Properties.LaunchTemplate.Version")

@@ -5,7 +5,6 @@ package stack
 
 import (
 	"cmp"
-	"net/url"
 	"strings"
 
 	"eucad/api/cloudformation/wire"
@@ -14,6 +13,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store/cloud"
 )
 
@@ -57,26 +57,8 @@ func button(r *page.Request, label, path, id, action string) ui.Action {
 	return r.Action(label, page.URL(base+path, "name", id), prefix+action)
 }
 
-func about(id string, pairs ...string) url.Values {
-	return page.Params(append(pairs, "StackName", id)...)
-}
-
-// collect returns the items of all pages of an action's answer.
-func collect[Out, Item any](
-	r *page.Request, action string, in url.Values, split func(*Out) ([]Item, *string),
-) (all []Item, _ error) {
-	for {
-		out, err := page.Call[Out](r, prefix+action, in)
-		if err != nil {
-			return nil, err
-		}
-		items, next := split(out)
-		if all = append(all, items...); next == nil {
-			return all, nil
-		}
-		in.Set("NextToken", *next)
-	}
-}
+// Token returns the posted form's idempotency token, or nil.
+func Token(r *page.Request) *string { return service.Optional(r.ClientToken()) }
 
 // List returns the account's stacks, except the deleted ones.
 func List(r *page.Request) ([]wire.Stack, error) {
@@ -86,15 +68,15 @@ func List(r *page.Request) ([]wire.Stack, error) {
 }
 
 func readStacks(r *page.Request) ([]wire.Stack, error) {
-	return collect(r, "DescribeStacks", url.Values{},
-		func(out *wire.DescribeStacksOutput) ([]wire.Stack, *string) { return out.Stacks, out.NextToken })
+	return r.All(&wire.DescribeStacksInput{}, func(out *wire.DescribeStacksOutput) []wire.Stack { return out.Stacks })
 }
 
-func fromURL(r *page.Request) (*wire.Stack, error) {
+// FromURL returns the stack that the parameter name names.
+func FromURL(r *page.Request) (*wire.Stack, error) {
 	if r.Value("name") == "" {
 		return nil, page.ErrNotFound
 	}
-	out, err := page.Call[wire.DescribeStacksOutput](r, prefix+"DescribeStacks", about(r.Value("name")))
+	out, err := r.Call[wire.DescribeStacksOutput](&wire.DescribeStacksInput{StackName: r.Optional("name")})
 	if cloud.FaultCode(err) == validationError { // CloudFormation has no code for a missing stack
 		return nil, page.ErrNotFound
 	} else if err != nil || len(out.Stacks) == 0 {

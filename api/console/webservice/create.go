@@ -5,7 +5,6 @@ import (
 	_ "embed"
 	"encoding/base64"
 	"errors"
-	"fmt"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	cfn "eucad/api/cloudformation/wire"
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
+	"eucad/api/console/stack"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/action"
 	"eucad/api/ec2/wire"
@@ -114,17 +114,16 @@ func checkNetwork(r *page.Request) error {
 	if len(ids) == 0 {
 		return page.Invalid("SubnetId", "Choose at least one subnet.")
 	}
-	subnets, _ := page.Call[wire.DescribeSubnetsOutput](r, "ec2:DescribeSubnets",
-		lookup.FiltersP("subnet-id", strings.Join(ids, ",")))
+	subnets, _ := r.Call[wire.DescribeSubnetsOutput](&wire.DescribeSubnetsInput{Filters: lookup.Only("subnet-id", ids)})
 	zones := map[string]bool{}
-	for _, s := range query.Val(subnets).Subnets {
+	for _, s := range subnets.Subnets {
 		if *s.VpcId != vpc || zones[*s.AvailabilityZone] {
 			return page.Invalid("SubnetId", "Choose subnets of the chosen VPC, and at most one in each zone.")
 		}
 		zones[*s.AvailabilityZone] = true
 	}
-	gateways, err := page.Call[wire.DescribeInternetGatewaysOutput](r, "ec2:DescribeInternetGateways",
-		lookup.FiltersP("attachment.vpc-id", vpc))
+	gateways, err := r.Call[wire.DescribeInternetGatewaysOutput](
+		&wire.DescribeInternetGatewaysInput{Filters: lookup.Filters("attachment.vpc-id", vpc)})
 	if err == nil && len(gateways.InternetGateways) == 0 && r.Value("Scheme") != "internal" {
 		return page.Invalid("Scheme", "The VPC has no internet gateway. Attach one, or make the service internal.")
 	}
@@ -138,18 +137,17 @@ func create(r *page.Request) (page.Outcome, error) {
 	// A parameter would be too short for user data. In Base64, nothing in it can be taken for a part of the template.
 	body := strings.Replace(template, "USER_DATA", base64.StdEncoding.EncodeToString([]byte(r.Text("UserData"))), 1)
 	name := r.Value("StackName")
-	params := page.Params("StackName", name, "TemplateBody", body, "ClientRequestToken", r.ClientToken(),
-		"Tags.member.1.Key", lookup.ServiceTag, "Tags.member.1.Value", name)
-	for n, field := range []string{"ImageId", "InstanceType", "IamInstanceProfile", "Port", "HealthCheckPath", "MinSize",
+	in := &cfn.CreateStackInput{StackName: &name, TemplateBody: &body, ClientRequestToken: stack.Token(r),
+		Tags: []cfn.Tag{{Key: new(lookup.ServiceTag), Value: &name}}}
+	for _, field := range []string{"ImageId", "InstanceType", "IamInstanceProfile", "Port", "HealthCheckPath", "MinSize",
 		"MaxSize", "GracePeriod", "TargetValue", "VpcId", "SubnetId", "Scheme", "Clients"} {
 		value := r.Value(field)
 		if field == "SubnetId" {
 			value = strings.Join(lookup.Posted(r, field), ",")
 		}
-		params.Set(fmt.Sprintf("Parameters.member.%d.ParameterKey", n+1), field)
-		params.Set(fmt.Sprintf("Parameters.member.%d.ParameterValue", n+1), value)
+		in.Parameters = append(in.Parameters, cfn.Parameter{ParameterKey: &field, ParameterValue: &value})
 	}
-	out, err := page.Call[cfn.CreateStackOutput](r, "cloudformation:CreateStack", params)
+	out, err := r.Call[cfn.CreateStackOutput](in)
 	if err != nil {
 		return page.Outcome{}, err
 	}

@@ -61,8 +61,8 @@ func (p pages) addresses(r *page.Request, s *service) ui.Component {
 	if arn == "" {
 		return nil
 	}
-	out, err := page.Call[elbv2.DescribeLoadBalancersOutput](r, "elbv2:DescribeLoadBalancers",
-		page.Params("LoadBalancerArns.member.1", arn))
+	out, err := r.Call[elbv2.DescribeLoadBalancersOutput](
+		&elbv2.DescribeLoadBalancersInput{LoadBalancerArns: []string{arn}})
 	var report elb.Report
 	if err == nil {
 		report, err = p.Balancers.Examine(r.Context(), arn)

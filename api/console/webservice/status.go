@@ -97,12 +97,11 @@ func failure(r *page.Request, s *service) ui.Notice {
 	case "ROLLBACK_COMPLETE":
 		n.Text = "Its resources have been deleted again. Delete the service to use its name for another attempt."
 	}
-	out, err := page.Call[wire.DescribeStackEventsOutput](r, "cloudformation:DescribeStackEvents",
-		page.Params("StackName", *s.StackId))
+	out, err := r.Call[wire.DescribeStackEventsOutput](&wire.DescribeStackEventsInput{StackName: s.StackId})
 	if err != nil {
 		n.Items = []ui.Value{ui.Text(ui.Failed(err).Text)}
 	}
-	for _, e := range query.Val(out).StackEvents { // the newest first, so that the first failure remains
+	for _, e := range out.StackEvents { // the newest first, so that the first failure remains
 		if query.Val(e.ResourceStatus) == failed && query.Val(e.PhysicalResourceId) != *s.StackId {
 			n.Items = []ui.Value{ui.Text(query.Val(e.LogicalResourceId) + ": " + query.Val(e.ResourceStatusReason))}
 		}

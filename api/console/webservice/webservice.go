@@ -18,11 +18,7 @@ import (
 	"eucad/api/console/stack"
 	"eucad/api/console/ui"
 	"eucad/api/query"
-	"eucad/store/cloud"
 )
-
-// missingStack is CloudFormation's general code, because a missing stack has none of its own.
-const missingStack = "ValidationError"
 
 // Register adds the pages.
 func Register(o page.Router, s scaling.Sources) {
@@ -54,21 +50,16 @@ func isService(s wire.Stack) bool {
 }
 
 func read(r *page.Request, s wire.Stack) (*service, error) {
-	out, err := page.Call[wire.DescribeStackResourcesOutput](r, "cloudformation:DescribeStackResources",
-		page.Params("StackName", *s.StackId))
-	return &service{s, query.Val(out).StackResources}, err
+	out, err := r.Call[wire.DescribeStackResourcesOutput](&wire.DescribeStackResourcesInput{StackName: s.StackId})
+	return &service{s, out.StackResources}, err
 }
 
 func fromURL(r *page.Request) (*service, error) {
-	out, err := page.Call[wire.DescribeStacksOutput](r, "cloudformation:DescribeStacks",
-		page.Params("StackName", r.Value("name")))
-	switch found := query.Val(out).Stacks; {
-	case r.Value("name") == "", cloud.FaultCode(err) == missingStack:
-		return nil, page.ErrNotFound
-	case len(found) == 0 || !isService(found[0]):
+	s, err := stack.FromURL(r)
+	if err != nil || !isService(*s) {
 		return nil, cmp.Or(err, page.ErrNotFound)
 	}
-	return read(r, out.Stacks[0])
+	return read(r, *s)
 }
 
 // physical returns the ID of a resource, or "" if it has not been created or is being deleted.
