@@ -3,15 +3,27 @@ package tagform
 
 import (
 	"cmp"
+	"reflect"
 
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
+	"eucad/api/query"
 )
 
 // A Tag is a key with a value.
 type Tag struct{ Key, Value string }
+
+// From converts the tags of a wire type.
+func From[T any](tags []T) (all []Tag) {
+	for _, t := range tags {
+		v := reflect.ValueOf(t) // each API declares its own type, with struct tags of its own
+		key, value := v.FieldByName("Key").Interface().(*string), v.FieldByName("Value").Interface().(*string)
+		all = append(all, Tag{query.Val(key), query.Val(value)})
+	}
+	return all
+}
 
 // An Editor edits the tags of one type of resource. Its URLs name the resource in the parameter name.
 type Editor struct {
@@ -19,10 +31,13 @@ type Editor struct {
 	Link func(name string) ui.Value // to the resource's page
 
 	AddAction, RemoveAction string
-	AddInput                func(name string, t Tag) any
-	RemoveInput             func(name, key string) any
+	AddInput                func(name string, t Tag) any // returns a pointer to a wire type
+	RemoveInput             func(name, key string) any   // likewise
 
-	// Call sends an input. If it is nil, the input is a pointer to a wire type.
+	// Read returns the current tags. Without it, the forms cannot notice what another user has changed.
+	Read func(r *page.Request, name string) ([]Tag, error)
+
+	// Call sends an input. If it is nil, page.Request.Exec does.
 	Call func(r *page.Request, action string, in any) error
 
 	// Permission returns what a button for an action requires. If it is nil, that is the action itself.
@@ -69,30 +84,57 @@ func (e *Editor) Section(r *page.Request, name string, tags []Tag, err error) ui
 		Actions: []ui.Action{r.Action("Add tag", page.URL(e.Path+"/tag", "name", name), add)}}
 }
 
-// addForm adds a tag, or edits the one whose key and value are in the URL.
+// addForm adds a tag, or edits the one whose key is in the URL.
 func (e *Editor) addForm(r *page.Request) (*ui.Page, error) {
-	name, q := r.Value("name"), r.URL.Query()
-	value := textfield.With(ui.Field{Name: "Value", Label: "Value"}, q.Get("value"))
-	p := &ui.Page{Title: "Edit tag " + q.Get("key"), Parent: e.Link(name),
-		Form: &ui.Form{Submit: "Save", Permission: e.permission(r, name, e.AddAction), Fields: []ui.Field{value}}}
-	if q.Get("key") == "" {
-		p.Title, p.Intro = "Add tag", "It replaces a tag that has the same key."
-		p.Form.Fields = []ui.Field{{Name: "Key", Label: "Key", Required: true}, value}
+	name, key := r.Value("name"), r.URL.Query().Get("key")
+	value := ui.Field{Name: "Value", Label: "Value"}
+	p := &ui.Page{Title: "Add tag", Parent: e.Link(name), Form: &ui.Form{Submit: "Save",
+		Permission: e.permission(r, name, e.AddAction),
+		Fields:     []ui.Field{{Name: "Key", Label: "Key", Required: true}, value}}}
+	if key == "" {
+		if e.Read == nil {
+			p.Intro = "It replaces a tag that has the same key."
+		}
+		return p, nil
 	}
-	return p, nil
+	stored, err := e.stored(r, name, key)
+	p.Title, p.Form.Fields = "Edit tag "+key, []ui.Field{textfield.With(value, stored)}
+	return p, err
+}
+
+// stored returns the value of a tag, or page.ErrNotFound.
+func (e *Editor) stored(r *page.Request, name, key string) (string, error) {
+	if e.Read == nil {
+		return r.URL.Query().Get("value"), nil
+	}
+	tags, err := e.Read(r, name)
+	for _, t := range tags {
+		if t.Key == key {
+			return t.Value, nil
+		}
+	}
+	return "", cmp.Or(err, page.ErrNotFound)
 }
 
 func (e *Editor) add(r *page.Request) (page.Outcome, error) {
-	name, q := r.Value("name"), r.URL.Query()
-	tag := Tag{cmp.Or(q.Get("key"), r.Value("Key")), textfield.Value(r, "Value", q.Get("value"))}
-	return page.Done(e.Link(name).URL, "Saved the tag %s.", tag.Key), e.call(r, e.AddAction, e.AddInput(name, tag))
+	name, edited := r.Value("name"), r.URL.Query().Get("key")
+	key := cmp.Or(edited, r.Value("Key"))
+	stored, err := e.stored(r, name, key) // adding a tag needs no permission to read the others
+	switch {
+	case edited != "" && err != nil:
+		return page.Outcome{}, err
+	case edited == "" && err == nil && e.Read != nil:
+		return page.Outcome{}, page.Invalid("Key", "A tag with this key already exists. Edit that one instead.")
+	}
+	tag := Tag{key, textfield.Value(r, "Value", stored)}
+	return page.Done(e.Link(name).URL, "Saved the tag %s.", key), e.call(r, e.AddAction, e.AddInput(name, tag))
 }
 
 func (e *Editor) removeForm(r *page.Request) (*ui.Page, error) {
 	name := r.Value("name")
-	return &ui.Page{Title: "Delete the tag " + r.FormValue("key") + "?", Parent: e.Link(name),
-		Intro: "Policies and programs that select resources by this tag will not find this one.",
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: e.permission(r, name, e.RemoveAction)}}, nil
+	return ui.Confirmation{Verb: "Delete", What: "the tag " + r.FormValue("key"), Parent: e.Link(name),
+		Effect:     "Policies and programs that select resources by this tag will not find this one.",
+		Permission: e.permission(r, name, e.RemoveAction)}.Page(), nil
 }
 
 func (e *Editor) remove(r *page.Request) (page.Outcome, error) {
