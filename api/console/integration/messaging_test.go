@@ -2,6 +2,7 @@ package integration
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"eucad/api/console/consoletest"
@@ -24,6 +25,21 @@ func TestQueues(t *testing.T) {
 	received := dead.Click("Receive messages").Press("Receive").Has(consoletest.Hostile)
 	b.Get(dead.URL).Click("Start redrive").Press("Start").Has("0 of 1").Press("Cancel redrive").Has("cancelled")
 	received.Click("Delete message").Press("Delete").Has("Available 0 In flight 0")
+	b.Get("/queues/create").Fill("Name", "dead").Press("Create").Refused("Name", "already exists")
+	if !strings.Contains(b.Get("/queues").HTML(), `hx-trigger="every`) {
+		t.Error("the list of queues does not update its counts")
+	}
+
+	for _, body := range []string{"first body", "second body", "third body"} {
+		dead.Click("Send message").Fill("Message", body).Press("Send")
+	}
+	received = dead.Click("Receive messages").Press("Receive")
+	b.Get(received.URL).Has("first body", "second body", "third body") // as the browser's Back does
+	s.Login(s.Root).Get(received.URL).Lacks("second body")
+	left := received.Click("Delete message").Press("Delete").Has("Deleted the message")
+	if got := strings.Count(left.Text("main"), " body"); got != 2 {
+		t.Errorf("%d messages are left in view, want 2", got)
+	}
 	b.Crawl("/queues")
 	b.Get("/search?q=job").Has("jobs")
 	s.Login(s.ReadOnlyUser()).Get(p.URL).Disabled("Edit", "Delete", "Purge", "Send message")
@@ -47,6 +63,11 @@ func TestTopics(t *testing.T) {
 		Fill("Deduplication ID", "1").Press("Publish")
 	s.Root.JSON("sqs:ReceiveMessage", `{"QueueUrl": "inbox.fifo", "WaitTimeSeconds": 20}`).OK("Hello")
 	p.Click("Add tag").Fill("Key", "team").Press("Save").Click("Delete tag").Press("Delete").Has("No tags")
+	b.Get("/topics/create").Fill("Name", "news.fifo").Press("Create").Refused("Name", "already exists")
+	p.Click("Subscribe").Fill("Endpoint", "arn:aws:sqs:test-1:"+s.Root.Account+":inbox.fifo").Press("Subscribe").
+		Has("was already subscribed")
+	s.Root.JSON("sqs:DeleteQueue", `{"QueueUrl": "inbox.fifo"}`).OK()
+	b.Get(p.URL).Has("inbox.fifo sqs Queue deleted").Lacks("Confirmed")
 	b.Crawl("/topics")
 	s.Login(s.Other).Get(p.URL).Is(http.StatusNotFound)
 	p.Click("Unsubscribe").Press("Unsubscribe").Has("Nobody gets").Click("Delete").Press("Delete").Has("No topics yet")

@@ -32,15 +32,32 @@ func receiveForm(r *page.Request) (*ui.Page, error) {
 	return p, nil
 }
 
-func receive(r *page.Request) (page.Outcome, error) {
+func receivedLink(r *page.Request) ui.Value {
+	return ui.Link("Received messages", page.URL("/queues/received", "name", r.Value("name")))
+}
+
+func (x *inbox) receive(r *page.Request) (page.Outcome, error) {
 	out, err := r.Call[wire.ReceiveMessageOutput](&wire.ReceiveMessageInput{QueueUrl: queueName(r),
 		MaxNumberOfMessages: new(int64(10)), VisibilityTimeout: new(int64(30)), WaitTimeSeconds: new(int64(0)),
 		AttributeNames: []string{"All"}, MessageAttributeNames: []string{"All"}})
 	if len(out.Messages) == 0 {
 		return page.Done(thisQueue(r).URL, "No message is available."), err
 	}
-	p := &ui.Page{Title: "Received messages", Parent: thisQueue(r)}
-	for _, m := range out.Messages {
+	x.put(keyOf(r), out.Messages, r.Now())
+	return page.Outcome{URL: receivedLink(r).URL}, nil
+}
+
+func (x *inbox) show(r *page.Request) (*ui.Page, error) {
+	p := &ui.Page{Title: "Received messages", Parent: thisQueue(r),
+		Actions: []ui.Action{button(r, "Receive messages", "/queues/receive", "sqs:ReceiveMessage")}}
+	messages := x.get(keyOf(r), r.Now())
+	if len(messages) == 0 {
+		p.Body = []ui.Component{ui.Empty{Text: "You have deleted the messages that you received, or they are too old to " +
+			"show. The queue keeps those that you have not deleted."}}
+		return p, nil
+	}
+	p.Intro = "Unless you delete them, other receivers can get these messages 30 seconds after you did."
+	for _, m := range messages {
 		var d ui.Details
 		sent, _ := strconv.ParseInt(m.Attributes["SentTimestamp"], 10, 64)
 		d.Add("Sent", ui.Time(time.UnixMilli(sent)))
@@ -54,17 +71,25 @@ func receive(r *page.Request) (page.Outcome, error) {
 		p.Body = append(p.Body, ui.Section{Title: *m.MessageId, Actions: []ui.Action{remove.As(ui.Danger)},
 			Body: []ui.Component{d, ui.Code{Label: "Body", Text: *m.Body}}})
 	}
-	return page.Outcome{Page: p}, err
+	return p, nil
 }
 
 func deleteMessageForm(r *page.Request) (*ui.Page, error) {
-	return ui.Confirmation{Verb: "Delete", What: "the message", Parent: thisQueue(r), Permission: "sqs:DeleteMessage",
-		Effect: "Nobody will receive it again."}.Page(), nil
+	return ui.Confirmation{Verb: "Delete", What: "the message", Parent: receivedLink(r),
+		Permission: "sqs:DeleteMessage", Effect: "Nobody will receive it again."}.Page(), nil
 }
 
-func deleteMessage(r *page.Request) (page.Outcome, error) {
-	return page.Done(thisQueue(r).URL, "Deleted the message."),
-		r.Exec(&wire.DeleteMessageInput{QueueUrl: queueName(r), ReceiptHandle: r.Optional("receipt")})
+func (x *inbox) deleteMessage(r *page.Request) (page.Outcome, error) {
+	receipt := r.Value("receipt")
+	if err := r.Exec(&wire.DeleteMessageInput{QueueUrl: queueName(r), ReceiptHandle: &receipt}); err != nil {
+		return page.Outcome{}, err
+	}
+	x.remove(keyOf(r), func(m wire.Message) bool { return *m.ReceiptHandle == receipt })
+	next := receivedLink(r)
+	if len(x.get(keyOf(r), r.Now())) == 0 {
+		next = thisQueue(r)
+	}
+	return page.Done(next.URL, "Deleted the message."), nil
 }
 
 func purgeForm(r *page.Request) (*ui.Page, error) {

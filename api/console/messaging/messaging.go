@@ -13,20 +13,21 @@ import (
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
-	"eucad/api/messaging"
 )
 
 // Register adds the pages.
 func Register(o page.Router) {
 	queue := owner.Converted("AWS::SQS::Queue", queueURL)
 	topic := owner.Converted("AWS::SNS::Topic", func(r *page.Request, _ string) string { return *topicARN(r) })
+	received := &inbox{batches: map[inboxKey]batch{}}
 	o.Page("/queues", listQueues)
 	o.Page("/queues/detail", queue.Mark(showQueue))
 	o.Form("/queues/create", createQueueForm, createQueue)
 	o.Form("/queues/edit", queue.Mark(editQueueForm), editQueue)
 	o.Form("/queues/send", sendForm, send)
-	o.Form("/queues/receive", receiveForm, receive)
-	o.Form("/queues/delete-message", deleteMessageForm, deleteMessage)
+	o.Form("/queues/receive", receiveForm, received.receive)
+	o.Page("/queues/received", received.show)
+	o.Form("/queues/delete-message", deleteMessageForm, received.deleteMessage)
 	o.Form("/queues/purge", purgeForm, purge)
 	o.Form("/queues/redrive", redriveForm, redrive)
 	o.Action("/queues/cancel-redrive", cancelRedrive)
@@ -72,6 +73,18 @@ func form(title string, parent ui.Value, submit, permission string, fields ...ui
 var nameField = ui.Field{Name: "Name", Label: "Name", Required: true, Causes: []string{"name"},
 	Help: "End it with .fifo to keep messages in order."}
 
+// createNew sends an input that succeeds also if its queue or topic exists. probe is the error of a call that has asked
+// for that resource.
+func createNew(r *page.Request, what string, link ui.Value, probe error, in any) (page.Outcome, error) {
+	switch {
+	case probe == nil:
+		return page.Outcome{}, page.Invalid(nameField.Name, "A %s with this name already exists.", what)
+	case ui.Denied(probe):
+		return page.Done(link.URL, "The %s exists now. You are not allowed to check whether it is new.", what), r.Exec(in)
+	}
+	return page.Done(link.URL, "Created the %s.", what), r.Exec(in)
+}
+
 // commonFields are the attributes of both queues and topics.
 func commonFields(r *page.Request) []ui.Field {
 	fields := []ui.Field{{Name: "KmsMasterKeyId", Label: "KMS key", Options: kms.Suggestions(r)},
@@ -114,7 +127,7 @@ func eachChange(r *page.Request, build page.Builder, set func(name, value string
 		if f.Type == ui.Checkbox {
 			value = cmp.Or(value, "false")
 		}
-		if messaging.SameValue(value, f.Value) {
+		if !r.Edited(f.Name) {
 			continue
 		}
 		if err := set(f.Name, value); err != nil {

@@ -23,7 +23,7 @@ import (
 var queueList = ui.Link("Queues", "/queues")
 
 var queueTags = tagform.Editor{
-	Path: "/queues", Link: queueLink, AddAction: "sqs:TagQueue", RemoveAction: "sqs:UntagQueue",
+	Path: "/queues", Link: queueLink, AddAction: "sqs:TagQueue", RemoveAction: "sqs:UntagQueue", Read: readQueueTags,
 	AddInput: func(name string, t tagform.Tag) any {
 		return &wire.TagQueueInput{QueueUrl: &name, Tags: map[string]string{t.Key: t.Value}}
 	},
@@ -88,10 +88,15 @@ func splitRedrivePolicy(attributes map[string]string) map[string]string {
 	return attributes
 }
 
+func isMissingQueue(err error) bool {
+	code := cloud.FaultCode(err)
+	return code == "QueueDoesNotExist" || code == "AWS.SimpleQueueService.NonExistentQueue"
+}
+
 func queueAttributes(r *page.Request, name string) (map[string]string, error) {
 	out, err := r.Call[wire.GetQueueAttributesOutput](
 		&wire.GetQueueAttributesInput{QueueUrl: &name, AttributeNames: []string{"All"}})
-	if code := cloud.FaultCode(err); code == "QueueDoesNotExist" || code == "AWS.SimpleQueueService.NonExistentQueue" {
+	if isMissingQueue(err) {
 		err = page.ErrNotFound
 	}
 	return splitRedrivePolicy(out.Attributes), err
@@ -125,14 +130,14 @@ func listQueues(r *page.Request) (*ui.Page, error) {
 		}
 		return err
 	}
-	t, _, err := r.Paged(t, page.Listing{Read: read, Filters: []string{"Type"}, Watch: cache.Tables("sqs_queue"),
+	t, listed, err := r.Paged(t, page.Listing{Read: read, Filters: []string{"Type"}, Watch: cache.Tables("sqs_queue"),
 		Volatile: t.Columns[2:]})
 	for i, row := range t.Rows {
 		if !counted {
 			t.Rows[i].Cells = addCounts(row.ID, row.Cells)
 		}
 	}
-	return &ui.Page{Title: "Queues", Body: []ui.Component{t},
+	return &ui.Page{Title: "Queues", Live: !counted || listed.Count <= page.PageSize, Body: []ui.Component{t},
 		Actions: []ui.Action{create.As(ui.Primary)}}, err
 }
 
@@ -149,6 +154,14 @@ func queueFields(r *page.Request) []ui.Field {
 	}, commonFields(r)...)
 }
 
+func readQueueTags(r *page.Request, name string) (tags []tagform.Tag, _ error) {
+	out, err := r.Call[wire.ListQueueTagsOutput](&wire.ListQueueTagsInput{QueueUrl: &name})
+	for _, key := range slices.Sorted(maps.Keys(out.Tags)) {
+		tags = append(tags, tagform.Tag{Key: key, Value: out.Tags[key]})
+	}
+	return tags, err
+}
+
 func showQueue(r *page.Request) (*ui.Page, error) {
 	name := r.Value("name")
 	a, err := queueAttributes(r, name)
@@ -162,12 +175,8 @@ func showQueue(r *page.Request) (*ui.Page, error) {
 	if url := queueURL(r, name); url != "" {
 		details.Add("URL", ui.Mono(url))
 	}
-	out, err := r.Call[wire.ListQueueTagsOutput](&wire.ListQueueTagsInput{QueueUrl: queueName(r)})
-	var tags []tagform.Tag
-	for _, key := range slices.Sorted(maps.Keys(out.Tags)) {
-		tags = append(tags, tagform.Tag{Key: key, Value: out.Tags[key]})
-	}
-	return &ui.Page{Title: name, Parent: queueList,
+	tags, err := readQueueTags(r, name)
+	return &ui.Page{Title: name, Parent: queueList, Live: true,
 		Body: slices.Concat([]ui.Component{ui.Tiles(counts)}, redrives(r), []ui.Component{queueCharts(r),
 			settings(a["QueueArn"], queueFields(r), a, details), queueTags.Section(r, name, tags, err)}),
 		Actions: []ui.Action{button(r, "Send message", "/queues/send", "sqs:SendMessage").As(ui.Primary),
@@ -197,7 +206,7 @@ func createQueue(r *page.Request) (page.Outcome, error) {
 	if isFIFO(name) {
 		in.Attributes = map[string]string{"FifoQueue": "true"}
 	}
-	return page.Done(queueLink(name).URL, "Created the queue."), r.Exec(in)
+	return createNew(r, "queue", queueLink(name), r.Exec(&wire.GetQueueUrlInput{QueueName: &name}), in)
 }
 
 func editQueueForm(r *page.Request) (*ui.Page, error) {

@@ -28,9 +28,6 @@ func subscriptions(r *page.Request) ui.Section {
 	}
 	for _, s := range all {
 		endpoint, state, buttons := ui.Mono(*s.Endpoint), ui.Badge("Pending confirmation", ui.Warning), ui.Buttons()
-		if name, own := strings.CutPrefix(*s.Endpoint, r.ARN("sqs", "")); own {
-			endpoint = queueLink(name)
-		}
 		if id, confirmed := strings.CutPrefix(*s.SubscriptionArn, *topicARN(r)+":"); confirmed {
 			state, buttons = ui.Badge("Confirmed", ui.Good), ui.Buttons(
 				button(r, "Settings", "/topics/subscription", "sns:GetSubscriptionAttributes", "id", id),
@@ -38,10 +35,20 @@ func subscriptions(r *page.Request) ui.Section {
 		} else if id == "Deleted" {
 			state = ui.Badge("Unsubscribed", ui.Neutral)
 		}
+		if name, own := strings.CutPrefix(*s.Endpoint, r.ARN("sqs", "")); own && queueIsGone(r, name) {
+			endpoint, state = ui.Text(name), ui.Badge("Queue deleted", ui.Bad)
+			state.Note = "Its messages are not delivered. Unsubscribe, or create the queue and subscribe it again."
+		} else if own {
+			endpoint = queueLink(name)
+		}
 		t.Add("", endpoint, ui.Text(*s.Protocol), state, buttons)
 	}
 	return ui.Section{Title: title, Body: []ui.Component{t},
 		Actions: []ui.Action{button(r, "Subscribe", "/topics/subscribe", "sns:Subscribe")}}
+}
+
+func queueIsGone(r *page.Request, name string) bool {
+	return r.May("sqs:GetQueueUrl") && isMissingQueue(r.Exec(&sqs.GetQueueUrlInput{QueueName: &name}))
 }
 
 func subscribeForm(r *page.Request) (*ui.Page, error) {
@@ -55,15 +62,24 @@ func subscribeForm(r *page.Request) (*ui.Page, error) {
 			Help: "For a queue of this account. Without that, the queue gets nothing."}), nil
 }
 
+// subscribe also accepts an endpoint that is subscribed, because that repairs the policy of a queue.
 func subscribe(r *page.Request) (page.Outcome, error) {
-	endpoint, back := r.Value("Endpoint"), thisTopic(r).URL
-	err := r.Exec(r.Bind(&wire.SubscribeInput{TopicArn: topicARN(r)}, "Protocol", "Endpoint"))
-	if err == nil && r.Value("Allow") != "" && strings.HasPrefix(endpoint, r.ARN("sqs", "")) {
+	endpoint, done := r.Value("Endpoint"), page.Done(thisTopic(r).URL, "Added the subscription.")
+	all, _ := readSubscriptions(r) // subscribing needs no permission to list them
+	if slices.ContainsFunc(all, func(s wire.Subscription) bool {
+		confirmed := strings.HasPrefix(*s.SubscriptionArn, "arn:")
+		return confirmed && *s.Endpoint == endpoint && *s.Protocol == r.Value("Protocol")
+	}) {
+		done.Message = &ui.Notice{Tone: ui.Neutral, Text: "The endpoint was already subscribed."}
+	} else if err := r.Exec(r.Bind(&wire.SubscribeInput{TopicArn: topicARN(r)}, "Protocol", "Endpoint")); err != nil {
+		return page.Outcome{}, err
+	}
+	if r.Checked("Allow") && strings.HasPrefix(endpoint, r.ARN("sqs", "")) {
 		if err := allowTopic(r, endpoint); err != nil {
-			return page.Partly(back, "Added the subscription, but could not change the queue's policy.", err), nil
+			return page.Partly(done.URL, "The queue is subscribed, but its policy could not be changed.", err), nil
 		}
 	}
-	return page.Done(back, "Added the subscription."), err
+	return done, nil
 }
 
 func allowTopic(r *page.Request, queue string) error {

@@ -17,6 +17,7 @@ var topicList = ui.Link("Topics", "/topics")
 
 var topicTags = tagform.Editor{
 	Path: "/topics", Link: topicLink, AddAction: "sns:TagResource", RemoveAction: "sns:UntagResource",
+	Read: readTopicTags,
 	AddInput: func(_ string, t tagform.Tag) any {
 		return &wire.TagResourceInput{Tags: []wire.Tag{{Key: &t.Key, Value: &t.Value}}}
 	},
@@ -78,17 +79,19 @@ func topicFields(r *page.Request) []ui.Field {
 	return append(append([]ui.Field{name}, commonFields(r)...), deliveryPolicyField)
 }
 
+func readTopicTags(r *page.Request, name string) ([]tagform.Tag, error) {
+	out, err := r.Call[wire.ListTagsForResourceOutput](
+		&wire.ListTagsForResourceInput{ResourceArn: new(r.ARN("sns", name))})
+	return tagform.From(out.Tags), err
+}
+
 func showTopic(r *page.Request) (*ui.Page, error) {
 	a, err := topicAttributes(r)
 	if err != nil {
 		return nil, err
 	}
-	out, err := r.Call[wire.ListTagsForResourceOutput](&wire.ListTagsForResourceInput{ResourceArn: topicARN(r)})
-	var tags []tagform.Tag
-	for _, t := range out.Tags {
-		tags = append(tags, tagform.Tag{Key: *t.Key, Value: *t.Value})
-	}
 	name := r.Value("name")
+	tags, err := readTopicTags(r, name)
 	rate := func(of, what string) chart.Line {
 		return chart.Source{"AWS/SNS", "TopicName", name}.Line(what, "NumberOf"+of+what, "Sum").Per(time.Minute)
 	}
@@ -108,7 +111,8 @@ func createTopicForm(*page.Request) (*ui.Page, error) {
 
 func createTopic(r *page.Request) (page.Outcome, error) {
 	name := r.Value("Name")
-	return page.Done(topicLink(name).URL, "Created the topic."), r.Exec(&wire.CreateTopicInput{Name: &name,
+	probe := r.Exec(&wire.GetTopicAttributesInput{TopicArn: new(r.ARN("sns", name))})
+	return createNew(r, "topic", topicLink(name), probe, &wire.CreateTopicInput{Name: &name,
 		Attributes: map[string]string{"FifoTopic": strconv.FormatBool(isFIFO(name))}})
 }
 
