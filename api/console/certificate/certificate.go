@@ -32,7 +32,7 @@ func Register(o page.Router) {
 var parent = ui.Link("Certificates", "/certificates")
 
 var tagEditor = tagform.Editor{
-	Path: "/certificates", Link: link,
+	Path: "/certificates", Link: link, Read: Tags,
 	AddAction: "acm:AddTagsToCertificate", RemoveAction: "acm:RemoveTagsFromCertificate",
 	AddInput: func(arn string, t tagform.Tag) any {
 		return &wire.AddTagsToCertificateInput{CertificateArn: &arn, Tags: []wire.Tag{{Key: &t.Key, Value: &t.Value}}}
@@ -114,8 +114,7 @@ func readAll(r *page.Request) ([]Summary, error) {
 // Tags returns those of a certificate.
 func Tags(r *page.Request, arn string) ([]tagform.Tag, error) {
 	out, err := r.Call[wire.ListTagsForCertificateOutput](&wire.ListTagsForCertificateInput{CertificateArn: &arn})
-	return service.Convert(out.Tags,
-		func(t *wire.Tag) tagform.Tag { return tagform.Tag{Key: *t.Key, Value: query.Val(t.Value)} }), err
+	return tagform.From(out.Tags), err
 }
 
 func list(r *page.Request) (*ui.Page, error) {

@@ -27,7 +27,8 @@ func request(r *page.Request) (page.Outcome, error) {
 		in.SubjectAlternativeNames = names
 	}
 	out, err := r.Call[wire.RequestCertificateOutput](in)
-	return page.Done(link(query.Val(out.CertificateArn)).URL, "Requested a certificate for %s.", r.Value("DomainName")), err
+	next := link(query.Val(out.CertificateArn)).URL
+	return page.Done(next, "Requested a certificate for %s.", r.Value("DomainName")), err
 }
 
 func importForm(r *page.Request) (*ui.Page, error) {

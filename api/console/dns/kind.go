@@ -7,7 +7,6 @@ import (
 	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
 	"eucad/api/route53/wire"
-	"eucad/api/service"
 )
 
 // A Kind is a type of resource that has pages and tags.
@@ -33,8 +32,7 @@ func (k Kind) Tags(r *page.Request, id string) ([]tagform.Tag, error) {
 	if err != nil {
 		return nil, err
 	}
-	return service.Convert(out.ResourceTagSet.Tags,
-		func(t *wire.Tag) tagform.Tag { return tagform.Tag{Key: *t.Key, Value: *t.Value} }), nil
+	return tagform.From(out.ResourceTagSet.Tags), nil
 }
 
 func (k Kind) tagSection(r *page.Request) ui.Section {
@@ -48,7 +46,7 @@ func (k Kind) editor() *tagform.Editor {
 		return &wire.ChangeTagsForResourceInput{ResourceType: &k.resourceType, ResourceId: &id, AddTags: add,
 			RemoveTagKeys: remove}
 	}
-	return &tagform.Editor{Path: k.path, Link: k.link, AddAction: action, RemoveAction: action,
+	return &tagform.Editor{Path: k.path, Link: k.link, AddAction: action, RemoveAction: action, Read: k.Tags,
 		AddInput:    func(id string, t tagform.Tag) any { return input(id, []wire.Tag{{Key: &t.Key, Value: &t.Value}}) },
 		RemoveInput: func(id, key string) any { return input(id, nil, key) },
 	}

@@ -120,8 +120,9 @@ func replace(r *page.Request, old, next *wire.ResourceRecordSet, done string) (p
 	changes := slices.DeleteFunc([]wire.Change{
 		{Action: new("DELETE"), ResourceRecordSet: old}, {Action: new("CREATE"), ResourceRecordSet: next},
 	}, func(c wire.Change) bool { return c.ResourceRecordSet == nil })
-	return page.Done(Zones.URL(*pathID(r)), "%s the record.", done),
-		r.Exec(&wire.ChangeResourceRecordSetsInput{HostedZoneId: pathID(r), ChangeBatch: &wire.ChangeBatch{Changes: changes}})
+	err := r.Exec(&wire.ChangeResourceRecordSetsInput{HostedZoneId: pathID(r),
+		ChangeBatch: &wire.ChangeBatch{Changes: changes}})
+	return page.Done(Zones.URL(*pathID(r)), "%s the record.", done), plain(err, "RecordName")
 }
 
 func deleteRecordForm(r *page.Request) (*ui.Page, error) {

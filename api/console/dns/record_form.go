@@ -12,6 +12,7 @@ import (
 	"eucad/api/query"
 	"eucad/api/route53/wire"
 	"eucad/api/service"
+	"eucad/net/dns/record"
 	"eucad/store/cloud"
 )
 
@@ -83,11 +84,12 @@ func routingFields(r *page.Request, s *wire.ResourceRecordSet) []ui.Field {
 		fields = append(fields, ui.Field{Name: "Failover", Label: "Role", Type: ui.Select, Value: query.Val(s.Failover),
 			Options: ui.Options("PRIMARY", "SECONDARY")})
 	}
+	check := lookup.Choice(r, ui.Field{Name: "HealthCheck", Label: "Health check", Options: []ui.Option{{Label: "None"}}},
+		checkOptions)
+	lookup.Preset(&check, query.Val(s.HealthCheckId))
 	return append(fields,
 		textfield.With(ui.Field{Name: "SetIdentifier", Label: "Record ID", Required: true,
-			Help: "It distinguishes records of the same name and type."}, query.Val(s.SetIdentifier)),
-		lookup.Choice(r, ui.Field{Name: "HealthCheck", Label: "Health check", Value: query.Val(s.HealthCheckId),
-			Options: []ui.Option{{Label: "None"}}}, checkOptions))
+			Help: "It distinguishes records of the same name and type."}, query.Val(s.SetIdentifier)), check)
 }
 
 func createRecord(r *page.Request) (page.Outcome, error) {
@@ -137,6 +139,9 @@ func postedRecord(r *page.Request, old *wire.ResourceRecordSet) (*wire.ResourceR
 	}
 	switch {
 	case r.Value("AnswerWith") == "Alias":
+		if _, err := record.Normalize(r.Value("DNSName")); err != nil { // the API's error would not name the field
+			return nil, page.Invalid("DNSName", "Enter a DNS name, such as www.example.com.")
+		}
 		s.AliasTarget = postedAlias(r, old.AliasTarget)
 	case textfield.Unchanged(r, "Values", valueLines(old)):
 		s.ResourceRecords = old.ResourceRecords

@@ -138,7 +138,7 @@ func createZone(r *page.Request) (page.Outcome, error) {
 		CallerReference: reference(r), VPC: postedVPC(r),
 		HostedZoneConfig: &wire.HostedZoneConfig{Comment: new(r.Value("Comment"))}})
 	if err != nil {
-		return page.Outcome{}, err
+		return page.Outcome{}, plain(err, "Name")
 	}
 	return page.Done(zoneLink(out.HostedZone).URL, "Created the hosted zone."), nil
 }

@@ -18,7 +18,8 @@ func TestHostedZones(t *testing.T) {
 		Fill("Domain name", "example.edu").Press("Create").Has("Answered everywhere").
 		Click("Edit comment").Fill("Comment", consoletest.Hostile).Press("Save").Has(consoletest.Hostile).
 		Click("Add tag").Fill("Key", "team").Fill("Value", "blue").Press("Save").Has("team blue").
-		Click("Create record").Fill("Name", "*").Fill("Values", "nonsense").Press("Save").Refused("Values", "IPv4").
+		Click("Create record").Fill("Name", "*").Fill("Values", "nonsense").Press("Save").
+		Refused("Values", "Value is not a valid IPv4 address: nonsense").Lacks("ARRDATA").
 		Fill("Values", "192.0.2.1\r\n192.0.2.2\r\n").Press("Save").Has("*.example.edu A 192.0.2.1 192.0.2.2 300 Simple").
 		Click("Edit").Fill("Name", "web").Fill("Routing policy", "Weighted").Changed().Fill("Weight", "0").
 		Fill("Record ID", consoletest.Hostile).Press("Save").Has("web.example.edu A", "Weighted: 0").Lacks("*.example").
@@ -67,4 +68,22 @@ func TestHealthChecks(t *testing.T) {
 	p.Click("Delete").Press("Delete").Has("still referenced")
 	parent.Click("Delete").Press("Delete")
 	p.Click("Delete").Press("Delete").Has("No health checks yet")
+}
+
+func TestRecordFormsKeepOthersChanges(t *testing.T) {
+	t.Parallel()
+	s := consoletest.New(t)
+	one, other := s.Login(s.Root), s.Login(s.Root)
+	zone := one.Get("/hosted-zones/create").Fill("Domain name", "my site.com").Press("Create").
+		Refused("Domain name", "cannot have spaces").Fill("Domain name", "example.com").Press("Create")
+	create := zone.Click("Create record").Fill("Name", "w w").Fill("Values", "192.0.2.1").Press("Save").
+		Refused("Name", "cannot have spaces").Fill("Name", "www")
+	form := create.Press("Save").Click("Edit")
+	create.Press("Save").Refused("Name", "Edit that one instead")
+	other.Get(form.URL).Fill("Values", "192.0.2.2").Press("Save")
+	form.Fill("TTL in seconds", "60").Press("Save").Has("www.example.com A 192.0.2.2 60")
+
+	form = zone.Click("Add tag").Fill("Key", "team").Fill("Value", "blue").Press("Save").Click("Edit tag")
+	other.Get(form.URL).Fill("Value", "red").Press("Save")
+	form.Fill("Value", "green").Press("Save").Has("Nothing was saved", "is now: red")
 }
