@@ -134,7 +134,9 @@ func createForm(r *page.Request) (*ui.Page, error) {
 	p, a := &ui.Page{Title: "Create alarm", Parent: parent}, draft(r)
 	if a == nil {
 		p.Body = []ui.Component{ui.Empty{Text: "Open the metric that you want to watch, and create the alarm there.",
-			Actions: []ui.Action{r.Action("Choose a metric", "/metrics", "cloudwatch:ListMetrics").As(ui.Primary)}}}
+			Actions: []ui.Action{r.Action("Choose a metric", "/metrics", "cloudwatch:ListMetrics").As(ui.Primary)}},
+			ui.Code{Label: "Or combine alarms with the AWS CLI",
+				Text: `aws cloudwatch put-composite-alarm --alarm-name NAME --alarm-rule 'ALARM("ONE") AND ALARM("OTHER")'`}}
 		return p, nil
 	}
 	p.Body = []ui.Component{ui.Details{{Label: "Metric", Value: metric.Link(a.metric())}}}

@@ -1,9 +1,15 @@
 package balancer
 
 import (
+	"fmt"
+	"strings"
+
+	"al.essio.dev/pkg/shellescape"
+
 	"eucad/api/console/page"
 	"eucad/api/console/resourcemap"
 	"eucad/api/console/ui"
+	classic "eucad/api/elb/wire"
 )
 
 // frame returns the page of a load balancer, with the lanes and the sections of its kind.
@@ -58,5 +64,29 @@ func (s Sources) classicDetail(r *page.Request) (*ui.Page, error) {
 	summary := summarizeClassic(r, lb)
 	draw := func(d *drawing) ([]resourcemap.Lane, error) { return d.classicLanes(lb, summary.ARN), nil }
 	return s.frame(r, summary, draw, s.instanceSection(r, summary),
-		checkSection(r, classicCheckFields(lb.HealthCheck), balancers, "ConfigureHealthCheck")), nil
+		checkSection(r, classicCheckFields(lb.HealthCheck), balancers, "ConfigureHealthCheck"), policyCommands(lb)), nil
+}
+
+// policyCommands manages the policies that the map shows. It is nil if there are none.
+func policyCommands(lb *classic.LoadBalancerDescription) ui.Component {
+	name := " --load-balancer-name " + shellescape.Quote(*lb.LoadBalancerName)
+	var commands []string
+	for _, d := range lb.ListenerDescriptions {
+		if len(d.PolicyNames) > 0 {
+			commands = append(commands, fmt.Sprintf(
+				"aws elb set-load-balancer-policies-of-listener%s --load-balancer-port %d --policy-names '[]'",
+				name, *d.Listener.LoadBalancerPort))
+		}
+	}
+	for _, d := range lb.BackendServerDescriptions {
+		commands = append(commands, fmt.Sprintf(
+			"aws elb set-load-balancer-policies-for-backend-server%s --instance-port %d --policy-names '[]'",
+			name, *d.InstancePort))
+	}
+	if commands == nil {
+		return nil
+	}
+	return ui.Box("Policies", ui.Code{Label: "Remove a port's policies", Text: strings.Join(commands, "\n")},
+		ui.Code{Label: "Create a policy", Text: "aws elb create-load-balancer-policy" + name +
+			" --policy-name NAME --policy-type-name TYPE"})
 }

@@ -84,6 +84,10 @@ func createGroupForm(r *page.Request) (*ui.Page, error) {
 
 func createGroup(r *page.Request) (page.Outcome, error) {
 	fields, err := groupFields(r)
+	if err == nil {
+		_, err = isNew(r, &wire.DescribeTargetGroupsInput{Names: []string{r.Value("Name")}}, "Name",
+			"A target group with this name already exists.")
+	}
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -99,7 +103,8 @@ func deleteGroupForm(r *page.Request) (*ui.Page, error) {
 	link := Link(r.Value("name"))
 	return ui.Confirmation{Verb: "Delete", What: "the target group " + link.Text, Parent: link,
 		Permission: prefix + "DeleteTargetGroup",
-		Effect:     "Its instances are kept. A group cannot be deleted while a listener or a rule forwards to it."}.Page(), nil
+		Effect: "Its instances are kept. " +
+			"A group cannot be deleted while a listener or a rule forwards to it."}.Page(), nil
 }
 
 func deleteGroup(r *page.Request) (page.Outcome, error) {

@@ -168,8 +168,23 @@ func addListenerForm(r *page.Request) (*ui.Page, error) {
 			Permission: prefix + either(name, "CreateLoadBalancerListeners", "CreateListener")}}, err
 }
 
+// hasListener reports whether the page's load balancer is known to use a port. Creating the same listener again would
+// succeed.
+func hasListener(r *page.Request, port int64) bool {
+	if isClassic(r.Value("name")) {
+		lb, _ := named(r, readClassic)
+		return slices.ContainsFunc(query.Val(lb).ListenerDescriptions,
+			func(d classic.ListenerDescription) bool { return *d.Listener.LoadBalancerPort == port })
+	}
+	all, _ := listenersOf(r, r.Value("name"))
+	return slices.ContainsFunc(all, func(l wire.Listener) bool { return *l.Port == port })
+}
+
 func addListener(r *page.Request) (page.Outcome, error) {
 	name := r.Value("name")
+	if field := either(name, "Listener.LoadBalancerPort", "Port"); hasListener(r, query.Val(r.Int(field))) {
+		return page.Outcome{}, page.Invalid(field, "A listener on this port already exists. Edit that one instead.")
+	}
 	done := page.Done(Link(name).URL, "Added the listener.")
 	if isClassic(name) {
 		return done, r.Exec(

@@ -6,12 +6,12 @@ import (
 	"eucad/api/console/ui"
 	classic "eucad/api/elb/wire"
 	"eucad/api/elbv2/wire"
-	"eucad/api/query"
 	"eucad/api/service"
 )
 
 func tagEditor(list ui.Value) *tagform.Editor {
 	return &tagform.Editor{Path: list.URL, Link: Link, AddAction: prefix + "AddTags", RemoveAction: prefix + "RemoveTags",
+		Read: Tags,
 		AddInput: func(name string, t tagform.Tag) any {
 			names, value := []string{name}, service.Optional(t.Value)
 			return either[any](name,
@@ -27,23 +27,19 @@ func tagEditor(list ui.Value) *tagform.Editor {
 }
 
 // Tags returns those of a load balancer, a listener or a target group.
-func Tags(r *page.Request, name string) (tags []tagform.Tag, _ error) {
+func Tags(r *page.Request, name string) ([]tagform.Tag, error) {
 	if isClassic(name) {
 		out, err := r.Call[classic.DescribeTagsOutput](&classic.DescribeTagsInput{LoadBalancerNames: []string{name}})
-		for _, d := range out.TagDescriptions {
-			for _, t := range d.Tags {
-				tags = append(tags, tagform.Tag{Key: *t.Key, Value: query.Val(t.Value)})
-			}
+		if err != nil {
+			return nil, err
 		}
-		return tags, err
+		return tagform.From(out.TagDescriptions[0].Tags), nil
 	}
 	out, err := r.Call[wire.DescribeTagsOutput](&wire.DescribeTagsInput{ResourceArns: []string{name}})
-	for _, d := range out.TagDescriptions {
-		for _, t := range d.Tags {
-			tags = append(tags, tagform.Tag{Key: *t.Key, Value: query.Val(t.Value)})
-		}
+	if err != nil {
+		return nil, err
 	}
-	return tags, err
+	return tagform.From(out.TagDescriptions[0].Tags), nil
 }
 
 func tagSection(r *page.Request, list ui.Value, name string) ui.Section {

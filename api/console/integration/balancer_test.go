@@ -90,7 +90,8 @@ func TestClassicLoadBalancer(t *testing.T) {
 		Check("Classic: forwards ports to one set of instances", true).
 		Changed().Check("default ("+group+")", false).Fill("Instance port", "8080").Press("Create").
 		Has("HTTP:80 Rules HTTP:8080 goes to Instances").
-		Click("Add listener").Fill("Protocol", "TCP").Changed().Press("Add").Refused("Port", "already exists").
+		Click("Add listener").Fill("Instance port", "8080").Press("Add").Refused("Port", "already exists").
+		Fill("Instance port", "80").Fill("Protocol", "TCP").Changed().Press("Add").Refused("Port", "already exists").
 		Fill("Port", "22").Press("Add").Has("TCP:22 Rules TCP:80 goes to").
 		Click("Edit health check").Fill("Target", "HTTP:81").Press("Save").Refused("Target", "port/path").
 		Fill("Target", "HTTP:81/").Press("Save").

@@ -134,9 +134,11 @@ func TestRefusedBalancerLeavesNothing(t *testing.T) {
 	b.Get("/security-groups").Lacks("lb-web")
 	form.Fill("Protocol", "HTTP").Changed().Press("Create").Has("Created web.")
 	form.Fill("Protocol", "HTTP").Press("Create").Refused("Name", "already exists")
-	b.Get("/load-balancers").Has("web not serving")
+	b.Get("/load-balancers").Has("web not serving").Click("web").Click("Add listener").Fill("Target group", "web").
+		Press("Add").Refused("Port", "already exists")
+	b.Get("/target-groups/create").Fill("Name", "web").Press("Create").Refused("Name", "already exists")
 
 	s.Login(s.Root.AddUser("maker", allBut("elasticloadbalancing:DeleteLoadBalancer"))).Get("/load-balancers/create").
 		Fill("Name", "other").Fill("Health check path", "wrong").Press("Create").
-		Has("could not be undone: The load balancer:", "The security group sg-")
+		Has("created before the error, and could not be deleted: other sg-")
 }
