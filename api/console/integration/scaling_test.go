@@ -73,7 +73,8 @@ func TestScalingPolicies(t *testing.T) {
 	p = p.Click("Delete policy").Press("Delete").Has("No policies")
 	p.Click("Add policy").Fill("Name", "z").Fill("Type", "SimpleScaling").Changed().Fill("Adjustment", "-1").Press("Save").
 		Has("-1 ChangeInCapacity").Click("Delete policy").Press("Delete")
-	p.Click("Add policy").Fill("Name", "z").Press("Save").Has("Keep at 50 ASGAverageCPUUtilization", "AlarmHigh")
+	p.Click("Add policy").Fill("Name", "z").Fill("Target value", "500").Press("Save").Refused("Target value", "1 to 100").
+		Fill("Target value", "50").Press("Save").Has("Keep at 50 ASGAverageCPUUtilization", "AlarmHigh")
 
 	const custom = "TargetTrackingConfiguration.CustomizedMetricSpecification."
 	s.Root.Query("autoscaling:PutScalingPolicy", "AutoScalingGroupName", "g", "PolicyName", "z",
@@ -83,4 +84,10 @@ func TestScalingPolicies(t *testing.T) {
 	s.Login(s.Root).Get(p.URL).Click("Edit policy").Fill("Target value", "7.5").Press("Save").
 		Has("Keep at 7.5 A custom metric")
 	s.Root.Query("autoscaling:DescribePolicies").OK("<Value>orders<", "<MetricName>Backlog<")
+
+	s.Root.Query("autoscaling:PutScheduledUpdateGroupAction", "AutoScalingGroupName", "g",
+		"ScheduledActionName", "at night", "Recurrence", "0 1 * * *", "DesiredCapacity", "0").OK()
+	s.Root.Query("autoscaling:SuspendProcesses", "AutoScalingGroupName", "g").OK()
+	s.Login(s.Root).Get(p.URL).Has("aws autoscaling resume-processes --auto-scaling-group-name=g",
+		"delete-scheduled-action --auto-scaling-group-name=g '--scheduled-action-name=at night'")
 }

@@ -97,7 +97,13 @@ func schedule(r *page.Request) ui.Component {
 			ui.Value{Text: query.Val(a.Recurrence), Mono: true, Note: query.Val(a.TimeZone)},
 			size(a.DesiredCapacity), size(a.MinSize), size(a.MaxSize))
 	}
-	return section(t, err)
+	if err != nil || t.Rows == nil {
+		return section(t, err)
+	}
+	name, first := *groupName(r), "--scheduled-action-name="+*out.ScheduledUpdateGroupActions[0].ScheduledActionName
+	return ui.Box(t.Label, t, command("Delete an action", name, "delete-scheduled-action", first),
+		command("Add an action", name, "put-scheduled-update-group-action", "--scheduled-action-name=NAME",
+			"--recurrence=0 8 * * *", "--desired-capacity=1"))
 }
 
 func settings(g *wire.AutoScalingGroup) ui.Section {
@@ -123,5 +129,13 @@ func settings(g *wire.AutoScalingGroup) ui.Section {
 	}
 	d.Add("Created", ui.Time(*g.CreatedTime))
 	d.Add("ARN", ui.Mono(*g.AutoScalingGroupARN))
-	return ui.Box("Details", d)
+	s, name := ui.Box("Details", d), *g.AutoScalingGroupName
+	if suspended.Items != nil {
+		s.Body = append(s.Body, command("Resume the processes", name, "resume-processes"))
+	}
+	if g.WarmPoolConfiguration != nil {
+		s.Body = append(s.Body, command("Resize the warm pool", name, "put-warm-pool", "--min-size=1"),
+			command("Delete the warm pool", name, "delete-warm-pool"))
+	}
+	return s
 }

@@ -2,7 +2,6 @@ package scaling
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +19,7 @@ import (
 	elbv2 "eucad/api/elbv2/wire"
 	"eucad/api/query"
 	lb "eucad/net/balancer"
-	"eucad/store/cloud"
+	"eucad/store/module/elb"
 )
 
 const (
@@ -34,17 +33,14 @@ type Checker struct {
 	r       *page.Request
 	denials map[string]error // by an action that has been tried
 
-	templates    func() ([]ec2.LaunchTemplate, error)
+	impaired     func() (map[string]string, error)
 	targetGroups func() ([]elbv2.TargetGroup, error)
 }
 
 // NewChecker returns a Checker that reads as the request's user.
 func (s Sources) NewChecker(r *page.Request) *Checker {
 	return &Checker{s, r, map[string]error{},
-		sync.OnceValues(func() ([]ec2.LaunchTemplate, error) {
-			return page.Cached(r, "launch templates", cache.Tables("launch_template"),
-				func() ([]ec2.LaunchTemplate, error) { return lookup.AllTemplates(r) })
-		}),
+		sync.OnceValues(func() (map[string]string, error) { return impairedInstances(r) }),
 		sync.OnceValues(func() ([]elbv2.TargetGroup, error) {
 			return page.Cached(r, "target groups", cache.Tables("elb_target_group"),
 				func() ([]elbv2.TargetGroup, error) { return balancer.AllGroups(r) })
@@ -71,56 +67,20 @@ type Health struct {
 	failing  string     // the ID of one of either kind
 }
 
-// Glance judges a group for a list. It makes no call of its own for a group that has all its members in good health.
-func (c *Checker) Glance(g *wire.AutoScalingGroup) *Health {
-	h := &Health{Checker: c, g: g}
-	if id, _ := TemplateOf(g); id != "" {
-		all, err := c.templates()
-		if err == nil && !slices.ContainsFunc(all, func(t ec2.LaunchTemplate) bool { return *t.LaunchTemplateId == id }) {
-			h.cannotLaunch("Its launch template has been deleted.")
-		}
-	}
-	h.judge()
-	return h
-}
-
-// Examine is Glance for a page about the group. It also considers its rollout and the version of its template.
+// Examine judges a group, for its own page and for lists alike.
 func (c *Checker) Examine(g *wire.AutoScalingGroup) *Health {
 	h := &Health{Checker: c, g: g}
 	h.refresh, h.refreshErr = latestRefresh(c.r, g)
 	if id, version := TemplateOf(g); id != "" {
-		h.checkTemplate(id, version)
+		why, err := page.Cached(c.r, "obstacle of "+id+" "+version, templateWatch,
+			func() (string, error) { return obstacle(c.r, id, version) })
+		if why != "" {
+			h.cannotLaunch(why)
+		}
+		h.unknown = err
 	}
 	h.judge()
 	return h
-}
-
-// checkTemplate looks for what can be deleted while the members run. Otherwise only the next launch would reveal it.
-func (h *Health) checkTemplate(id, version string) {
-	v, err := lookup.TemplateVersion(h.r, id, version)
-	if h.missing(err) {
-		h.cannotLaunch("Its launch template, or version " + version + " of it, has been deleted.")
-	}
-	data := query.Val(query.Val(v).LaunchTemplateData)
-	if image := query.Val(data.ImageId); strings.HasPrefix(image, "ami-") { // and not a parameter's name
-		images, err := lookup.Images(h.r, ec2.DescribeImagesInput{ImageIds: []string{image}})
-		if h.missing(err) || err == nil && len(images) == 0 {
-			h.cannotLaunch("Its image " + image + " is no longer available.")
-		}
-	}
-	key := query.Val(data.KeyName)
-	if key != "" && h.missing(h.r.Exec(&ec2.DescribeKeyPairsInput{KeyNames: []string{key}})) {
-		h.cannotLaunch("Its key pair " + key + " has been deleted.")
-	}
-}
-
-// missing reports whether a lookup found nothing. Any other error leaves the group's health unknown.
-func (h *Health) missing(err error) bool {
-	if errors.Is(err, page.ErrNotFound) || strings.Contains(cloud.FaultCode(err), "NotFound") {
-		return true
-	}
-	h.unknown = cmp.Or(h.unknown, err)
-	return false
 }
 
 func (h *Health) problem(v ui.Value) {
@@ -145,20 +105,27 @@ func (h *Health) judge() {
 	}
 	var failing []wire.Instance
 	var present int64
+	var impaired []ui.Value
 	for _, i := range g.Instances {
 		weight, _ := strconv.ParseInt(query.Val(i.WeightedCapacity), 10, 64)
 		if weight = max(weight, 1); *i.LifecycleState != "InService" {
 			continue
 		}
 		present += weight
+		why := h.impairment(*i.InstanceId)
+		if why != "" && len(impaired) < maxExplained {
+			impaired = append(impaired, ui.Link(*i.InstanceId+": "+why, ui.Resource(*i.InstanceId).URL))
+		}
 		switch targets := h.targets[*i.InstanceId]; {
 		case *i.HealthStatus != "Healthy",
 			slices.ContainsFunc(targets, func(t target) bool { return t.state != lb.Healthy && t.state != lb.Initial }):
 			failing = append(failing, i)
+		case why != "" && len(targets) == 0: // no health check shows that it serves all the same
 		case !slices.ContainsFunc(targets, func(t target) bool { return t.state == lb.Initial }):
 			h.working += weight
 		}
 	}
+	h.problems = append(h.problems, impaired...)
 	short := present < *g.DesiredCapacity || active(h.refresh)
 	if short && slices.ContainsFunc(g.SuspendedProcesses,
 		func(p wire.SuspendedProcess) bool { return *p.ProcessName == "Launch" }) {
@@ -167,6 +134,13 @@ func (h *Health) judge() {
 	if short || failing != nil {
 		h.explain(failing, h.readActivities(short))
 	}
+}
+
+// impairment returns why a member fails EC2's status checks, or "". The group itself waits before it reacts to those.
+func (h *Health) impairment(id string) string {
+	all, err := h.impaired()
+	h.unknown = cmp.Or(h.unknown, err)
+	return all[id]
 }
 
 // readActivities reports a failed launch if the group needs instances. It returns whether the group has recently
@@ -202,7 +176,8 @@ func (h *Health) explain(failing []wire.Instance, replaced bool) {
 	}
 	grace := time.Duration(query.Val(h.g.HealthCheckGracePeriod)) * time.Second
 	booting := func(i wire.Instance) bool {
-		return !slices.ContainsFunc(h.targets[*i.InstanceId], func(t target) bool { return t.state == unregistered }) &&
+		removed := func(t target) bool { return t.state == unregistered || t.state == elb.Draining }
+		return !slices.ContainsFunc(h.targets[*i.InstanceId], removed) &&
 			!replaced && *i.HealthStatus == "Healthy" && h.r.Now().Before(launched[*i.InstanceId].Add(grace))
 	}
 	for _, i := range failing {

@@ -34,6 +34,25 @@ func latestRefresh(r *page.Request, g *group) (*wire.InstanceRefresh, error) {
 	return &out.InstanceRefreshes[0], nil
 }
 
+// Previous returns the latest version of the group's template, other than its current one, that a rollout has
+// completed. It is "" if there is none. settled is false before the first rollout, and during one.
+func (h *Health) Previous() (version string, settled bool) {
+	if h.refresh == nil || active(h.refresh) || !numbered(h.g) {
+		return "", false
+	}
+	out, err := h.r.Call[wire.DescribeInstanceRefreshesOutput](
+		&wire.DescribeInstanceRefreshesInput{AutoScalingGroupName: h.g.AutoScalingGroupName, MaxRecords: new(int64(50))})
+	id, current := TemplateOf(h.g)
+	for _, f := range out.InstanceRefreshes {
+		desired := query.Val(f.DesiredConfiguration)
+		t := query.Val(mainTemplate(desired.LaunchTemplate, desired.MixedInstancesPolicy))
+		if *f.Status == "Successful" && query.Val(t.LaunchTemplateId) == id && query.Val(t.Version) != current {
+			return query.Val(t.Version), true
+		}
+	}
+	return "", err == nil
+}
+
 func active(f *wire.InstanceRefresh) bool { return f != nil && f.EndTime == nil }
 
 // stopActions returns the buttons that end an active refresh.

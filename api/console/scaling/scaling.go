@@ -167,7 +167,7 @@ func (s Sources) list(r *page.Request) (*ui.Page, error) {
 	c := s.NewChecker(r)
 	for _, row := range t.Rows { // only those that are shown
 		if g := byName[row.ID]; g != nil {
-			row.Cells[1], row.Cells[2] = c.Glance(g).Summary(), ui.Number(inService(g))
+			row.Cells[1], row.Cells[2] = c.Examine(g).Summary(), ui.Number(inService(g))
 		}
 	}
 	return &ui.Page{Title: parent.Text, Live: true, Body: []ui.Component{t},

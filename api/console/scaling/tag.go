@@ -13,6 +13,10 @@ import (
 
 var tagEditor = &tagform.Editor{Path: base, Link: Link,
 	AddAction: "autoscaling:CreateOrUpdateTags", RemoveAction: "autoscaling:DeleteTags",
+	Read: func(r *page.Request, name string) ([]tagform.Tag, error) {
+		g, err := Find(r, name)
+		return tagform.From(query.Val(g).Tags), err
+	},
 	AddInput: func(name string, t tagform.Tag) any {
 		return &wire.CreateOrUpdateTagsInput{Tags: []wire.Tag{{ResourceId: &name, ResourceType: new(taggedType),
 			Key: &t.Key, Value: service.Optional(t.Value), PropagateAtLaunch: new(true)}}}
@@ -43,11 +47,7 @@ func keepPropagation(t *wire.Tag, g *group) {
 }
 
 func tagSection(r *page.Request, g *group) ui.Section {
-	var tags []tagform.Tag
-	for _, t := range g.Tags {
-		tags = append(tags, tagform.Tag{Key: *t.Key, Value: query.Val(t.Value)})
-	}
-	return tagEditor.Section(r, *g.AutoScalingGroupName, tags, nil)
+	return tagEditor.Section(r, *g.AutoScalingGroupName, tagform.From(g.Tags), nil)
 }
 
 func ec2Tags(g *group) (tags []ec2.Tag) {

@@ -15,6 +15,8 @@ import (
 	"eucad/api/query"
 )
 
+const unknown = "health unknown"
+
 // stackBadge returns the status of a service that its stack is creating or deleting, or has failed to. It is the zero
 // Value if the service's health decides.
 func stackBadge(s *wire.Stack) ui.Value {
@@ -38,7 +40,7 @@ func stackBadge(s *wire.Stack) ui.Value {
 func withoutGroup(g *autoscaling.AutoScalingGroup, err error) ui.Value {
 	switch {
 	case err != nil && !errors.Is(err, page.ErrNotFound):
-		return ui.Value{Text: "health unknown", Tone: ui.Warning, Note: ui.Failed(err).Text}
+		return ui.Value{Text: unknown, Tone: ui.Warning, Note: ui.Failed(err).Text}
 	case g == nil:
 		return ui.Value{Text: "not serving", Tone: ui.Bad, Note: "Its Auto Scaling group has been deleted."}
 	case len(g.TargetGroupARNs) == 0:
@@ -81,7 +83,7 @@ func (p pages) fillHealth(r *page.Request, rows []ui.Row) {
 			*health = withoutGroup(g, cmp.Or(listErr, err))
 		}
 		if health.Text == "" {
-			*health = badge(c.Glance(g))
+			*health = badge(c.Examine(g))
 		}
 	}
 }
