@@ -210,3 +210,18 @@ func TestStackLinksToItsResources(t *testing.T) {
 		}
 	})
 }
+
+func TestStackUpdateKeepsOthersParameters(t *testing.T) {
+	withStacks(t, func(t *testing.T, s stackSite) {
+		const template = `{"Parameters": {"Delay": {"Type": "Number", "Default": 1},
+			"Timeout": {"Type": "Number", "Default": 2}}, "Resources": {"Jobs": {"Type": "AWS::SQS::Queue",
+			"Properties": {"DelaySeconds": {"Ref": "Delay"}, "VisibilityTimeout": {"Ref": "Timeout"}}}}}`
+		p := s.later(s.draft("my jobs", template).Press("Create").Refused("Name", "letters, digits and hyphens").
+			Fill("Name", "jobs").Press("Create"))
+		stale := p.Click("Update")
+		theirs := s.later(p.Click("Update").Fill("Delay", "7").Press("Preview changes"))
+		s.later(theirs.Click("Execute").Press("Execute")).Has("UPDATE_COMPLETE")
+		s.later(stale.Fill("Timeout", "9").Fill("Name of the change set", "mine").Press("Preview changes")).
+			Has("Change set mine", "Delay 7", "Timeout 9")
+	})
+}

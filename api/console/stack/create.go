@@ -1,6 +1,9 @@
 package stack
 
 import (
+	"cmp"
+	"regexp"
+
 	"eucad/api/cloudformation/wire"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -8,6 +11,16 @@ import (
 
 var keepOnFailure = ui.Field{Name: "DisableRollback", Label: "Do not roll back after a failure", Type: ui.Checkbox,
 	Help: "The resources then stay as they are. You can update the stack again, or roll it back later."}
+
+var validName = regexp.MustCompile(`^[a-zA-Z][-a-zA-Z0-9]{0,127}$`)
+
+// CheckName refuses a field's name for a stack or a change set in plain words. The API quotes a regular expression.
+func CheckName(field, name string) error {
+	if !validName.MatchString(name) {
+		return page.Invalid(field, "Use up to 128 letters, digits and hyphens, and start with a letter.")
+	}
+	return nil
+}
 
 func createPage(d *draft) *ui.Page {
 	return d.page("Create stack", ui.Form{Submit: "Create", Permission: prefix + "CreateStack"},
@@ -22,7 +35,7 @@ func create(r *page.Request) (page.Outcome, error) {
 		return page.Outcome{Page: createPage(d)}, d.refusal
 	}
 	in, err := d.input()
-	if err != nil {
+	if err = cmp.Or(CheckName("StackName", r.Value("StackName")), err); err != nil {
 		return page.Outcome{}, err
 	}
 	out, err := r.Call[wire.CreateStackOutput](r.Bind(&wire.CreateStackInput{ClientRequestToken: Token(r),
@@ -34,10 +47,16 @@ func create(r *page.Request) (page.Outcome, error) {
 	return page.Outcome{URL: Link(*out.StackId).URL}, nil // a message would outlast the status that it reports
 }
 
+const suggestedName = "suggested-name"
+
 func updatePage(d *draft) *ui.Page {
-	p := d.page("Update "+*d.stack.StackName, ui.Form{Submit: "Preview changes", Permission: prefix + "CreateChangeSet"},
-		ui.Field{Name: "ChangeSetName", Label: "Name of the change set", Required: true, Causes: []string{"AlreadyExists"},
-			Value: d.r.Now().UTC().Format("console-20060102-150405")})
+	// The suggested name is hidden, because a default that changes with the time would count as another user's edit.
+	suggested := d.r.Now().UTC().Format("console-20060102-150405")
+	p := d.page("Update "+*d.stack.StackName,
+		ui.Form{Submit: "Preview changes", Permission: prefix + "CreateChangeSet", Edit: true},
+		ui.Field{Name: "ChangeSetName", Label: "Name of the change set", Causes: []string{"AlreadyExists"},
+			Placeholder: suggested},
+		ui.Field{Name: suggestedName, Type: ui.Hidden, Value: suggested})
 	p.Intro = "This creates a change set. Nothing changes until you execute it."
 	return p
 }
@@ -62,12 +81,13 @@ func createChangeSet(r *page.Request) (page.Outcome, error) {
 			Text: "This template has other parameters or capabilities. Check them, and submit the form again."})
 		return page.Outcome{Page: p}, d.refusal
 	}
+	name := cmp.Or(r.Value("ChangeSetName"), r.Value(suggestedName))
 	in, err := d.input()
-	if err != nil {
+	if err = cmp.Or(CheckName("ChangeSetName", name), err); err != nil {
 		return page.Outcome{}, err
 	}
-	in.StackName, in.ClientToken, in.IncludeNestedStacks = s.StackId, Token(r), new(true)
-	out, err := r.Call[wire.CreateChangeSetOutput](r.Bind(in, "ChangeSetName"))
+	in.StackName, in.ChangeSetName, in.ClientToken, in.IncludeNestedStacks = s.StackId, &name, Token(r), new(true)
+	out, err := r.Call[wire.CreateChangeSetOutput](in)
 	if err != nil {
 		return page.Outcome{}, d.explain(err)
 	}

@@ -65,7 +65,7 @@ func actions(r *page.Request, s *wire.Stack) (all []ui.Action) {
 }
 
 func overview(r *page.Request, s *wire.Stack) []ui.Component {
-	return append(failures(r, s), outputs(s), eventList(r, s), details(s))
+	return append(failures(r, s), Waits(r, s), outputs(s), eventList(r, s), details(s))
 }
 
 func outputs(s *wire.Stack) ui.Component {

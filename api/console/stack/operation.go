@@ -1,11 +1,15 @@
 package stack
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
 	"eucad/api/cloudformation/wire"
 	"eucad/api/console/page"
+	"eucad/api/console/scaling"
 	"eucad/api/console/ui"
 	"eucad/api/query"
 	"eucad/store/base/textfile"
@@ -43,7 +47,8 @@ func start(r *page.Request, input func(id *string) any) (page.Outcome, error) {
 func cancelForm(r *page.Request) (*ui.Page, error) {
 	return confirm(r, ui.Confirmation{Verb: "Cancel update", Title: "Cancel the update?",
 		Permission: prefix + "CancelUpdateStack",
-		Effect:     "The stack rolls back to its previous template. The resources that the update has created are deleted."})
+		Effect: "The stack rolls back to its previous template. " +
+			"The resources that the update has created are deleted."})
 }
 
 func cancel(r *page.Request) (page.Outcome, error) {
@@ -135,6 +140,22 @@ func deletionPolicies(r *page.Request, s *wire.Stack) (map[string]any, error) {
 	return policies, nil
 }
 
+// keptVolumes lists the volumes that outlive the instances and groups among the deleted resources.
+func keptVolumes(r *page.Request, deleted []wire.StackResourceSummary) ([]ui.Value, error) {
+	ids := map[string][]string{} // by type
+	for _, x := range deleted {
+		ids[*x.ResourceType] = append(ids[*x.ResourceType], query.Val(x.PhysicalResourceId))
+	}
+	names, instances := ids[groupType], ids["AWS::EC2::Instance"]
+	groups, groupErr := scaling.Named(r, names[:min(len(names), page.PageSize)])
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		instances = append(instances, scaling.Members(groups[name])...)
+	}
+	kept, err := scaling.KeptVolumes(r, instances)
+	return slices.DeleteFunc(kept, func(v ui.Value) bool { return slices.Contains(ids["AWS::EC2::Volume"], v.Text) }),
+		cmp.Or(groupErr, err)
+}
+
 func deleteForm(r *page.Request) (*ui.Page, error) {
 	s, err := FromURL(r)
 	if err != nil {
@@ -152,6 +173,7 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 	c.Effect = "Its resources are deleted with their data, unless their DeletionPolicy retains them."
 	c.Items = []ui.Value{c.Parent}
 	kept := ui.Notice{Tone: ui.Neutral, Title: "This keeps:"}
+	var ended []wire.StackResourceSummary
 	for _, x := range all {
 		item, list := physical(r, x.ResourceType, x.PhysicalResourceId), &c.Items
 		item.Note = *x.LogicalResourceId + ", " + *x.ResourceType
@@ -167,11 +189,16 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 		default:
 			item.Note += ", unless its computed DeletionPolicy retains it"
 		}
+		if item.Text != "" && list != &kept.Items {
+			ended = append(ended, x)
+		}
 		if item.Text != "" {
 			*list = append(*list, item)
 		}
 	}
-	c.Body = []ui.Component{orFailure(nil, listErr), orFailure(nil, policyErr)}
+	volumes, volumeErr := keptVolumes(r, ended)
+	kept.Items = append(kept.Items, volumes...)
+	c.Body = []ui.Component{orFailure(nil, listErr), orFailure(nil, policyErr), orFailure(nil, volumeErr)}
 	if kept.Items != nil {
 		c.Body = append(c.Body, kept)
 	}
