@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -31,6 +32,7 @@ func TestServiceWithoutTargetsIsNotGreen(t *testing.T) {
 			s.Root.Query("elbv2:DescribeTargetHealth", "TargetGroupArn", group).Body, -1) {
 			s.Root.Query("elbv2:DeregisterTargets", "TargetGroupArn", group, "Targets.1.Id", id).OK()
 		}
+		b.Get(home).Has("shop not serving") // during the deregistration delay
 		time.Sleep(time.Minute)
 		b.Get(home).Has("shop not serving", "It is not registered in shop-Targets")
 		b.Get("/web-services").Has("shop not serving")
@@ -59,6 +61,9 @@ func TestServiceWarnsOfMissingLaunchResources(t *testing.T) {
 		image := s.Root.Query("ec2:DescribeInstances").OK().Field("imageId")
 		s.Root.Query("ec2:DeregisterImage", "ImageId", image).OK()
 		b.Get(home).Has("shop degraded", "cannot launch instances. Its image "+image+" is no longer available.")
+		for _, list := range []string{"/web-services", "/auto-scaling-groups"} {
+			b.Get(list).Has("degraded The group cannot launch instances. Its image " + image)
+		}
 	})
 }
 
@@ -107,5 +112,66 @@ func TestHomeShowsBlockedRollout(t *testing.T) {
 		b.Get("/").Lacks("cannot launch")
 		b.Get(home).Click("Release new version").Fill("User data", "two").Press("Release")
 		b.Get("/").Has("cannot launch")
+		b.Get("/web-services").Has("shop degraded The group cannot launch")
 	})
+}
+
+func TestServiceReturnsToThePreviousVersion(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, b, home := runningService(t)
+		stale := b.Get(home).Click("Release new version").Fill("User data", "stale")
+		b.Get(home).Lacks("Return to").Click("Release new version").Fill("User data", "two").Press("Release").
+			Lacks("Return to")
+		time.Sleep(10 * time.Minute)
+		stale.Press("Release").Has("somebody else has released version 2", "stale")
+		b.Get(home).Click("Return to version 1").Press("Return").Has("rolling out")
+		time.Sleep(10 * time.Minute)
+		b.Get(home).Has("shop serving", "healthy 1", "Return to version 2").Lacks("healthy 2")
+
+		s.Volumes.Stall(s.Root.Query("ec2:DescribeVolumes").OK().Field("volumeId"))
+		time.Sleep(40 * time.Second)
+		for _, path := range []string{home, "/web-services", "/auto-scaling-groups"} {
+			b.Get(path).Has("degraded", "An attached volume cannot complete I/O.")
+		}
+	})
+}
+
+func TestServiceDeletionExplainsWhatStays(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := consoletest.New(t)
+		base, b := s.Equip(), s.Login(s.Root)
+		other := s.RunningInstance(base)
+		image := s.Root.Query("ec2:CreateImage", "InstanceId", other, "Name", "with-data", "NoReboot", "true",
+			"BlockDeviceMapping.1.DeviceName", "/dev/sdf", "BlockDeviceMapping.1.Ebs.VolumeSize", "1",
+			"BlockDeviceMapping.1.Ebs.DeleteOnTermination", "false").OK().Field("imageId")
+		time.Sleep(time.Minute)
+		form := b.Get("/web-services/create").Fill("Name", "shop").Fill("Image", image).Changed().
+			Has("This image keeps /dev/sdf after termination")
+		home := form.Press("Create").URL
+		time.Sleep(5 * time.Minute)
+		group := s.Root.Query("ec2:DescribeSecurityGroups", "Filter.1.Name", "group-name",
+			"Filter.1.Value.1", "shop-ServerAccess-*").OK().Field("groupId")
+		s.Root.Query("ec2:ModifyInstanceAttribute", "InstanceId", other, "GroupId.1", group).OK()
+		servers := s.Root.Query("autoscaling:DescribeAutoScalingGroups").Field("AutoScalingGroupName")
+		b.Get("/auto-scaling-groups").Click(servers).Click("Delete").Has("This keeps:", "Volume /dev/sdf of i-")
+		stack := b.Get(home).Click("Delete").Has("This keeps:", "Volume /dev/sdf of i-").Press("Delete").URL
+		time.Sleep(10 * time.Minute)
+		for _, path := range []string{home, stack} {
+			b.Get(path).Has("The instance " + other + " still uses the security group " + group)
+		}
+		s.Root.Query("ec2:TerminateInstances", "InstanceId.1", other).OK()
+		time.Sleep(5 * time.Minute)
+		b.Get(home).Has("shop deleted")
+		b.Get("/volumes").Has("shop vol-")
+	})
+}
+
+func TestServiceNeedsTwoZones(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "test-1b").addImage(t)
+	form := s.Login(s.Root).Get("/web-services/create").Fill("Name", "shop")
+	subnet := regexp.MustCompile(`subnet-\w+, [\d./]+ in test-1b`).FindString(form.HTML())
+	form.Check(subnet, false).Press("Create").Is(http.StatusUnprocessableEntity).Has("needs subnets in two zones")
 }

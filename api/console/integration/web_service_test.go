@@ -19,9 +19,10 @@ func TestWebService(t *testing.T) {
 		s.Equip()
 		b := s.Login(s.Root)
 		home := b.Get("/web-services").Has("No web services yet").Click("Create web service").Fill("Name", "no good").
+			Press("Create").Refused("Name", "letters, digits and hyphens").Fill("Name", "shop").
 			Fill("Server port", "81").Press("Create").Refused("Server port", "Change the port there too").
 			Fill("Server port", "80").Fill("User data", "{{resolve:ssm:x}} "+consoletest.Hostile).Press("Create").
-			Refused("Name", "").Fill("Name", "shop").Press("Create").Has("creating").URL
+			Has("creating").URL
 		time.Sleep(5 * time.Minute)
 		p := b.Get(home).Has("shop serving", "URL Copy http://shop-", "InService Healthy healthy 1")
 		b.Get("/web-services").Has("shop serving http://")

@@ -68,7 +68,24 @@ func createForm(r *page.Request) (*ui.Page, error) {
 			{Value: "internal", Label: "Internal: private addresses only"}}},
 		{Name: "Clients", Label: "Allow requests from", Value: "0.0.0.0/0", Required: true,
 			Help: "An IPv4 range. The default admits everyone who can reach the addresses."}}}
+	p.Body = []ui.Component{lastingVolumes(&image)}
 	return p, errors.Join(typeErr, profileErr, vpcErr, subnetsErr)
+}
+
+// lastingVolumes warns of an image's volumes that are not deleted with their instance. It is nil if there are none.
+func lastingVolumes(image *wire.Image) ui.Component {
+	var devices []string
+	for _, m := range image.BlockDeviceMappings {
+		if m.Ebs != nil && !query.Val(m.Ebs.DeleteOnTermination) {
+			devices = append(devices, *m.DeviceName)
+		}
+	}
+	if devices == nil {
+		return nil
+	}
+	return ui.Notice{Tone: ui.Warning, Title: "This image keeps " + strings.Join(devices, ", ") + " after termination",
+		Text: "Each instance leaves such a volume behind when it is replaced, or when you delete the service. " +
+			"The volumes have the service's name, and count towards your usage until you delete them."}
 }
 
 // check finds the mistakes that would otherwise fail the stack, after the form's input is gone.
@@ -84,7 +101,7 @@ func check(r *page.Request) error {
 	// The resources' names begin with the stack's, and EC2 and Elastic Load Balancing reserve these two prefixes.
 	prefix, _, _ := strings.Cut(strings.ToLower(r.Value("StackName")), "-")
 	switch {
-	case prefix == "", prefix == "sg", prefix == "internal":
+	case prefix == "sg", prefix == "internal":
 		return page.Invalid("StackName", "Enter a name that starts with a letter, but not with the word sg or internal.")
 	case len(r.Text("UserData")) > action.MaxUserData:
 		return page.Invalid("UserData", "User data is limited to %d bytes.", action.MaxUserData)
@@ -122,6 +139,10 @@ func checkNetwork(r *page.Request) error {
 		}
 		zones[*s.AvailabilityZone] = true
 	}
+	if len(ids) == 1 && hasSeveralZones(r) {
+		return page.Invalid("SubnetId", "A load balancer needs subnets in two zones. Choose a second one. "+
+			"If the VPC has none, add one on its page, or choose another VPC.")
+	}
 	gateways, err := r.Call[wire.DescribeInternetGatewaysOutput](
 		&wire.DescribeInternetGatewaysInput{Filters: lookup.Filters("attachment.vpc-id", vpc)})
 	if err == nil && len(gateways.InternetGateways) == 0 && r.Value("Scheme") != "internal" {
@@ -130,8 +151,23 @@ func checkNetwork(r *page.Request) error {
 	return nil
 }
 
+// hasSeveralZones reports whether the cloud is known to have zones that fail apart. Zones on the same hosts have the
+// same message.
+func hasSeveralZones(r *page.Request) bool {
+	out, _ := r.Call[wire.DescribeAvailabilityZonesOutput](&wire.DescribeAvailabilityZonesInput{})
+	clusters := map[string]bool{}
+	for _, z := range out.AvailabilityZones {
+		cluster := *z.ZoneName
+		if len(z.Messages) > 0 {
+			cluster = query.Val(z.Messages[0].Message)
+		}
+		clusters[cluster] = true
+	}
+	return len(clusters) > 1
+}
+
 func create(r *page.Request) (page.Outcome, error) {
-	if err := check(r); err != nil {
+	if err := cmp.Or(stack.CheckName("StackName", r.Value("StackName")), check(r)); err != nil {
 		return page.Outcome{}, err
 	}
 	// A parameter would be too short for user data. In Base64, nothing in it can be taken for a part of the template.

@@ -8,6 +8,7 @@ import (
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/scaling"
+	"eucad/api/console/stack"
 	"eucad/api/console/ui"
 	elbv2 "eucad/api/elbv2/wire"
 	"eucad/api/query"
@@ -26,7 +27,7 @@ func (p pages) detail(r *page.Request) (*ui.Page, error) {
 		out.Actions, out.Body = []ui.Action{remove.As(ui.Danger)}, []ui.Component{failure(r, s), parts(s)}
 		return out, nil
 	case strings.HasPrefix(*s.StackStatus, "DELETE"):
-		out.Body = []ui.Component{parts(s)}
+		out.Body = []ui.Component{stack.Waits(r, &s.Stack), parts(s)}
 		return out, nil
 	}
 	created := out.Status.Text == ""
@@ -49,6 +50,7 @@ func (p pages) detail(r *page.Request) (*ui.Page, error) {
 	if created {
 		out.Actions = []ui.Action{releaseAction(r, s, "Release new version", "").As(ui.Primary),
 			scaling.CapacityAction(r, *g.AutoScalingGroupName)}
+		out.Actions = append(out.Actions, returnActions(r, s, g, h)...)
 	}
 	out.Actions = append(out.Actions, remove.As(ui.Danger))
 	out.Body = append(append(out.Body, h.Notices()...), p.addresses(r, s), h.Rollout(), h.Instances(), parts(s))
@@ -104,8 +106,8 @@ func parts(s *service) ui.Section {
 			d.Add(part.label, part.link(id))
 		}
 	}
-	stack := owner.StackLink(*s.StackId)
-	stack.Note = query.Val(s.StackStatus)
-	d.Add("Stack", stack)
+	link := owner.StackLink(*s.StackId)
+	link.Note = query.Val(s.StackStatus)
+	d.Add("Stack", link)
 	return ui.Box("Resources", d)
 }

@@ -29,10 +29,7 @@ type draft struct {
 
 // readDraft starts from the version that the URL names, or else from the latest, which may be a broken one to fix.
 func readDraft(r *page.Request) (d draft, err error) {
-	if d.service, err = fromURL(r); err != nil {
-		return d, err
-	}
-	if d.group, err = scaling.Find(r, d.physical(groupID)); err != nil {
+	if d.service, d.group, err = readGroup(r); err != nil {
 		return d, err
 	}
 	var id string
@@ -68,7 +65,8 @@ func releaseForm(r *page.Request) (*ui.Page, error) {
 	}
 	fields, err := d.Fields()
 	p.Form = &ui.Form{Submit: "Release", Permission: "ec2:CreateLaunchTemplateVersion", Dynamic: true,
-		Fields: append(fields, ui.Field{Name: "from", Type: ui.Hidden, Value: d.from})} // the latest may change
+		Fields: append(fields, ui.Field{Name: "from", Type: ui.Hidden, Value: d.from}, // the latest may change
+			ui.Field{Name: "running", Type: ui.Hidden, Value: d.running})}
 	return p, err
 }
 
@@ -76,6 +74,11 @@ func release(r *page.Request) (page.Outcome, error) {
 	d, err := readDraft(r)
 	if err != nil {
 		return page.Outcome{}, err
+	}
+	if shown := r.Value("running"); shown != "" && shown != d.running {
+		return page.Outcome{}, page.AboveForm(ui.Notice{Tone: ui.Bad,
+			Title: "Nothing was released, because somebody else has released version " + d.running,
+			Text:  "The form still has your input, but not their changes. Submit it again to replace their version."})
 	}
 	version, err := d.Save()
 	if err != nil {

@@ -76,6 +76,7 @@ Resources:
         Monitoring: {Enabled: true}
         TagSpecifications:
           - {ResourceType: instance, Tags: [{Key: Name, Value: !Ref AWS::StackName}]}
+          - {ResourceType: volume, Tags: [{Key: Name, Value: !Ref AWS::StackName}]}
         UserData: "USER_DATA"
 
   Servers:

@@ -27,6 +27,7 @@ func Register(o page.Router, s scaling.Sources) {
 	o.Form("/web-services/create", createForm, create)
 	o.Page("/web-services/detail", p.detail)
 	o.Form("/web-services/release", releaseForm, release)
+	o.Form("/web-services/return", returnForm, returnToVersion)
 }
 
 type pages struct{ scaling.Sources }
