@@ -28,6 +28,9 @@ func obstacle(r *page.Request, id, version string) (why string, unknown error) {
 		return false
 	}
 	v, err := lookup.TemplateVersion(r, id, version)
+	if cloud.FaultCode(err) == "InvalidLaunchTemplateId.NotFound" {
+		return "Its launch template has been deleted.", nil
+	}
 	if missing(err) {
 		return "Its launch template, or version " + version + " of it, has been deleted.", nil
 	}
