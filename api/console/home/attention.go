@@ -39,6 +39,7 @@ type check struct {
 func (s Sources) checks(uses []quota.Use, usesErr error) []check {
 	const elb = "elasticloadbalancing:"
 	return []check{
+		{"Web service", "web services", "/web-services", []string{"cloudformation:DescribeStacks"}, s.webServices},
 		{"Load balancer", "load balancers", "/load-balancers",
 			[]string{elb + "DescribeLoadBalancers", elb + "DescribeListeners", elb + "DescribeTargetHealth"}, s.balancers},
 		{"Alarm", "alarms", "/alarms?state=In+alarm", []string{"cloudwatch:DescribeAlarms"}, alarms},

@@ -55,7 +55,9 @@ func TestServiceWarnsOfMissingLaunchResources(t *testing.T) {
 				`","Resource":"*"`))).Get(home).Has("health is not fully known")
 		}
 
+		b.Get("/").Lacks("degraded")
 		s.Root.Query("ec2:DeleteKeyPair", "KeyName", "admin").OK()
+		b.Get("/").Has("shop Web service", "degraded: The group cannot launch instances. Its key pair admin")
 		b.Get(home).Has("shop degraded", "cannot launch instances. Its key pair admin has been deleted.")
 
 		image := s.Root.Query("ec2:DescribeInstances").OK().Field("imageId")
