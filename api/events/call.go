@@ -62,8 +62,8 @@ func (l callLevel) covers(category, name string) bool {
 
 // isRead reports whether AWS sends a call only to rules in the state enabledForReads.
 func isRead(name string) bool {
-	return (strings.HasPrefix(name, "Describe") || strings.HasPrefix(name, "Get") || strings.HasPrefix(name, "List")) &&
-		name != "GetFederationToken" && name != "GetSessionToken"
+	return (strings.HasPrefix(name, "Describe") || strings.HasPrefix(name, "Get") || strings.HasPrefix(name, "List") ||
+		name == "LookupEvents") && name != "GetFederationToken" && name != "GetSessionToken"
 }
 
 // maxWaitingCalls bounds the memory for one account's calls, if the store is slow.

@@ -6,6 +6,7 @@
 package audit
 
 import (
+	"crypto/rand"
 	"slices"
 	"strings"
 	"time"
@@ -55,12 +56,13 @@ type Resource struct {
 // OperatorService is the service of the calls that eucad's own commands make.
 const OperatorService = "admin"
 
-const operator = "Operator"
+// The types of identities that are no principals.
+const operator, unknown = "Operator", "Unknown"
 
 // readVerbs begin the names of the actions that change nothing.
 var readVerbs = []string{"Describe", "Get", "Head", "List", "AssumeRole", "DecodeAuthorizationMessage", "Simulate",
 	"Decrypt", "Encrypt", "GenerateDataKey", "GenerateRandom", "ReEncrypt", "Test", "BatchGet", "Filter", "Search",
-	"Validate"}
+	"Validate", "Lookup"}
 
 // OnlyReads reports whether an action changes nothing.
 func OnlyReads(action string) bool {
@@ -71,7 +73,7 @@ func OnlyReads(action string) bool {
 func New(c cloud.Call, at time.Time) Event {
 	e := Event{Version: "1.08", Type: "AwsApiCall", Category: Management, Time: at.UTC().Truncate(time.Second),
 		Source: c.Service + ".amazonaws.com", Name: cloud.Clip(c.Action), From: c.Source, RequestID: c.RequestID,
-		ID: c.RequestID, Recipient: c.AccountID, Who: Identity{Type: "Unknown", Account: c.AccountID, Key: c.AccessKey}}
+		ID: c.RequestID, Recipient: c.AccountID, Who: Identity{Type: unknown, Account: c.AccountID, Key: c.AccessKey}}
 	switch {
 	case c.Service == OperatorService:
 		e.Source, e.Who.Type = "admin.eucad", operator
@@ -84,6 +86,27 @@ func New(c cloud.Call, at time.Time) Event {
 	e.ReadOnly, e.internal = OnlyReads(c.Action), c.Internal && !c.Principal.FromConsole()
 	return e
 }
+
+// ServiceEvent is the Type of an event that is no call.
+const ServiceEvent = "AwsServiceEvent"
+
+// The names of the events that the cloud records on its own.
+const (
+	NodeLost           = "NodeLost"
+	NodeReturned       = "NodeReturned"
+	InstanceStopped    = "InstanceStopped"
+	InstanceTerminated = "InstanceTerminated"
+)
+
+// NewCloudEvent returns the record of something that the cloud has done or noticed. account is "" if it concerns none.
+func NewCloudEvent(name, account string, parameters map[string]string, at time.Time) Event {
+	e := New(cloud.Call{Service: OperatorService, Action: name, RequestID: rand.Text()}, at)
+	e.Type, e.Recipient, e.Parameters = ServiceEvent, account, parameters
+	return e
+}
+
+// ByOperator reports whether the event is of an operator's action, or of the cloud's own.
+func (e *Event) ByOperator() bool { return e.Who.Type == operator }
 
 // changes reports whether the call has changed the cloud; one that failed may have in part. Issuing
 // credentials counts, because only that record links a session's later changes to whoever obtained it.

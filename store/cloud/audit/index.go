@@ -19,7 +19,7 @@ const (
 	maxNames, maxNameLength = 4096, 64
 )
 
-// A fileIndex has 20 bytes for each line of a file, so that a search reads and parses only the lines that can match.
+// A fileIndex has 44 bytes for each line of a file, so that a search reads and parses only the lines that can match.
 // It is in memory: the files stay the only record, and no call pays for another write. Lines are indexed as they are
 // written, and those of earlier starts by the first search that filters them.
 type fileIndex struct {
@@ -28,6 +28,8 @@ type fileIndex struct {
 	entries []entry
 	names   map[string]uint16 // numbers for accounts and actions
 	flags   flags             // of any entry
+
+	accounts map[string]*postings // for Trail.History
 
 	first, last uint32 // the extremes of the entries' times
 }
@@ -74,6 +76,7 @@ func (x *fileIndex) appended(offset int64, lines []byte) {
 func (x *fileIndex) limit(size int64) {
 	if size < x.size {
 		x.size, x.entries, x.names, x.flags, x.first, x.last = 0, nil, nil, 0, 0, 0
+		x.accounts = nil
 	}
 }
 
@@ -124,6 +127,7 @@ func (x *fileIndex) add(line []byte) {
 	if e.time == 0 || e.caller == 0 || e.recipient == 0 || e.action == 0 {
 		e.flags |= unnamed
 	}
+	x.post(line, head, tail, e.time)
 	x.first, x.last = min(cmp.Or(x.first, e.time), e.time), max(x.last, e.time)
 	x.entries, x.size, x.flags = append(x.entries, e), x.size+int64(len(line)), x.flags|e.flags
 }

@@ -19,13 +19,7 @@ func (t *Trail) candidates(j *journal, n int, q *Query, f func(line []byte) bool
 	}
 	defer file.Close()
 	x := j.index(n)
-	t.flushMu.Lock() // a write that fails is cut off again
-	size, err := file.Seek(0, io.SeekEnd)
-	if x.mu.TryLock() {
-		x.limit(size)
-		x.mu.Unlock()
-	}
-	t.flushMu.Unlock()
+	size, err := t.measure(file, x)
 	if err != nil {
 		return err
 	}
@@ -37,6 +31,18 @@ func (t *Trail) candidates(j *journal, n int, q *Query, f func(line []byte) bool
 		return err
 	}
 	return s.read(file, entries, end, f)
+}
+
+// measure returns the size up to which the index of a file may be extended.
+func (t *Trail) measure(file *os.File, x *fileIndex) (int64, error) {
+	t.flushMu.Lock() // a write that fails is cut off again
+	defer t.flushMu.Unlock()
+	size, err := file.Seek(0, io.SeekEnd)
+	if x.mu.TryLock() {
+		x.limit(size)
+		x.mu.Unlock()
+	}
+	return size, err
 }
 
 // A sieve is a Query in the terms of one file's index.

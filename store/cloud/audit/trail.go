@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -20,7 +19,6 @@ import (
 	"eucad/store/base/inert"
 	"eucad/store/base/metric"
 	"eucad/store/base/trouble"
-	"eucad/store/cloud"
 	"eucad/store/sql/rowjson"
 )
 
@@ -81,8 +79,9 @@ func (t *Trail) Add(e Event) {
 		t.Observe(e)
 	}
 	j, line := &t.others, t.line(e)
+	provokable := e.Type == ServiceEvent && e.Recipient != "" // by a tenant, such as with launches that fail
 	t.mu.Lock()
-	if e.Who.Type == operator || e.changes() && t.affords(&e, len(line)) {
+	if e.ByOperator() && !provokable || e.changes() && t.affords(&e, len(line)) {
 		j = &t.changes
 	}
 	if len(j.waiting) < waitMost {
@@ -148,8 +147,7 @@ func (t *Trail) flush(j *journal) error {
 	t.mu.Unlock()
 	events := bytes.Count(lines, []byte("\n"))
 	if lost > 0 {
-		e := New(cloud.Call{Service: OperatorService, Action: LossEvent, RequestID: rand.Text()}, time.Now())
-		e.Type, e.Parameters = "AwsServiceEvent", map[string]string{"count": strconv.Itoa(lost)}
+		e := NewCloudEvent(LossEvent, "", map[string]string{"count": strconv.Itoa(lost)}, time.Now())
 		lines = append(t.line(e), lines...)
 	}
 	if len(lines) == 0 {
