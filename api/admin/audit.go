@@ -5,7 +5,9 @@ import (
 	"context"
 	"crypto/rand"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 
 	"eucad/store/cloud"
 	"eucad/store/cloud/audit"
@@ -36,6 +38,9 @@ func FromConsole(ctx context.Context, c ConsoleCaller) context.Context {
 type trailing struct {
 	call cloud.Call // without an Action it only looks at the cloud, and is not in the trail
 	code string
+
+	account     string // that the call concerns
+	findAccount func(*http.Request) string
 }
 
 type trailingKey struct{}
@@ -53,6 +58,9 @@ func audited(r *http.Request, action string) context.Context {
 		if c, ok := r.Context().Value(consoleKey{}).(ConsoleCaller); ok {
 			t.call.Source = c.Address
 		}
+		if t.findAccount != nil {
+			t.account = t.findAccount(r) // now, because the call may delete what it names
+		}
 	}
 	return cloud.WithCall(r.Context(), t.call)
 }
@@ -65,12 +73,16 @@ func failed(r *http.Request, err error) {
 // trailed has the calls that were audited be in the trail. None has a secret in its URL.
 func (s *Server) trailed(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var t trailing
+		t := trailing{findAccount: s.accountConcerned}
 		r = r.WithContext(context.WithValue(r.Context(), trailingKey{}, &t))
 		if h.ServeHTTP(w, r); t.call.Action == "" {
 			return
 		}
+		if t.account == "" && t.code == "" { // the call may have created or restored what it names
+			t.account = s.accountConcerned(r)
+		}
 		e := audit.New(t.call, s.DB.Now())
+		e.Recipient = t.account
 		e.Who.User, e.Error, e.Parameters = r.Header.Get(operatorHeader), t.code, map[string]string{}
 		if c, ok := r.Context().Value(consoleKey{}).(ConsoleCaller); ok {
 			e.Who.User, e.Who.ID, e.Agent = cmp.Or(c.Person, ConsoleUser), c.Session, cloud.Clip(c.UserAgent)
@@ -81,8 +93,8 @@ func (s *Server) trailed(h http.Handler) http.Handler {
 			given.Add(name, r.PathValue(name))
 		}
 		for name, values := range given {
-			if v := cmp.Or(values...); v != "" {
-				e.Parameters[name] = v
+			if values = slices.DeleteFunc(values, func(v string) bool { return v == "" }); len(values) > 0 {
+				e.Parameters[name] = strings.Join(values, ",")
 			}
 		}
 		s.Trail.Add(e)

@@ -51,6 +51,9 @@ func (s *Server) showRewind(r *http.Request) (out Rewind, _ error) {
 	calls, err := s.Trail.Search(r.Context(), q, maxUndone)
 	out.Moment, out.Clipped = w.Moment, len(calls) == maxUndone
 	out.Undone = slices.DeleteFunc(calls, func(e audit.Event) bool {
+		if e.ByOperator() {
+			return e.Type == audit.ServiceEvent && e.Name != audit.LossEvent
+		}
 		return !concerns[e.Recipient] || e.Source == "s3.amazonaws.com" // buckets are not rewound
 	})
 	return out, err

@@ -77,6 +77,7 @@ type Gate struct {
 	throttled  throttleLog
 	suspended  suspensions
 	faults     Faults
+	own        *cloudEvents
 	unchecked  []audit.Event // the last calls before this start, until Reconstruct has compared them with the archive
 
 	encode func(account string, explanation any) string // made once, not for each call
@@ -104,6 +105,7 @@ func Open(ctx context.Context, o Options) (_ *Gate, err error) {
 	}
 	c.Events = events.NewCalls(db)
 	c.Trail.Observe = c.Events.Add
+	c.own = newCloudEvents(ctx, db, c.Trail)
 	return c, c.suspended.read(ctx)
 }
 
@@ -111,6 +113,7 @@ func Open(ctx context.Context, o Options) (_ *Gate, err error) {
 func (c *Gate) Tasks() []runner.Task {
 	return []runner.Task{
 		{Name: "audit trail", Run: c.Trail.Run},
+		{Name: "audit of the cloud's events", Run: c.own.run},
 		{Name: "key use", Run: c.signatures.run},
 		{Name: "suspensions", Run: c.suspended.follow},
 	}
