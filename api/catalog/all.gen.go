@@ -8,6 +8,7 @@ var All = []API{
 	{"autoscaling", "autoscaling", "auto_scaling", "query", "2011-01-01", "", "http://autoscaling.amazonaws.com/doc/", "", ""},
 	{"ce", "ce", "cost_explorer", "json", "2017-10-25", "AWSInsightsIndexService", "", "", ""},
 	{"cloudformation", "cloudformation", "cloudformation", "query", "2010-05-15", "", "http://cloudformation.amazonaws.com/doc/", "", ""},
+	{"cloudtrail", "cloudtrail", "cloudtrail", "json", "2013-11-01", "com.amazonaws.cloudtrail.v20131101.CloudTrail_20131101", "", "", ""},
 	{"dlm", "dlm", "dlm", "rest-json", "2018-01-12", "", "", "", ""},
 	{"ebs", "ebs", "ebs", "rest-json", "2019-11-02", "", "", "", ""},
 	{"ec2", "ec2", "ec2", "ec2", "2016-11-15", "", "http://ec2.amazonaws.com/doc/", "", ""},

@@ -46,11 +46,23 @@ type codec interface {
 	unknownAction(x *Exchange) error
 }
 
+// jsonOperation returns the service and the action in X-Amz-Target.
+func jsonOperation(r *http.Request) (target, action string) {
+	header := r.Header.Get("X-Amz-Target")
+	if target, action, ok := strings.CutLast(header, "."); ok {
+		return withoutNamespace(target), action
+	}
+	return header, ""
+}
+
+// withoutNamespace removes what botocore puts before CloudTrail's target, and what the SDK for Go omits.
+func withoutNamespace(target string) string { return target[strings.LastIndex(target, ".")+1:] }
+
 // Open routes a request by its head. The first of the served APIs must be a Query API, and gets requests that name
 // none. With an error, the Exchange is still fit to send it.
 func Open(id string, r *http.Request, served []*Model) (*Exchange, error) {
 	x := &Exchange{ID: id, Model: served[0], codec: queryCodec{}, http: r, served: served}
-	target, action, _ := strings.Cut(r.Header.Get("X-Amz-Target"), ".")
+	target, action := jsonOperation(r)
 	cborTarget, cborAction := cborOperation(r)
 	name := serviceOf(r)
 	for _, m := range served {
@@ -58,7 +70,7 @@ func Open(id string, r *http.Request, served []*Model) (*Exchange, error) {
 		case m.Target == cborTarget && m.Speaks("cbor"):
 			x.Model, x.Action, x.codec = m, cborAction, cborCodec{}
 			return x, nil
-		case m.Protocol == "json" && m.Target == target:
+		case m.Protocol == "json" && withoutNamespace(m.Target) == target:
 			x.Model, x.Action, x.codec = m, action, jsonCodec{}
 			return x, nil
 		case m.Protocol == "rest-json" && m.Name == name && r.URL.Path != "/":

@@ -44,7 +44,9 @@ func watchClient(client context.Context, gone func()) (stop func()) {
 
 // onlyReads reports whether an action can be interrupted anywhere. Others stop only where they use the budget.
 func onlyReads(action string) bool {
-	for _, verb := range [...]string{"Describe", "Filter", "Get", "List", "Search", "Simulate", "Test", "Validate"} {
+	for _, verb := range [...]string{
+		"Describe", "Filter", "Get", "List", "Lookup", "Search", "Simulate", "Test", "Validate",
+	} {
 		if strings.HasPrefix(action, verb) {
 			return true
 		}

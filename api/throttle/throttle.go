@@ -31,6 +31,7 @@ var (
 		"ModifyImageAttribute": {100, 5}, "ModifyInstanceMetadataOptions": {100, 5},
 		"ModifyNetworkInterfaceAttribute": {100, 5}, "TerminateInstances": {100, 5},
 		"RunInstances": {5, 2}, "StartInstances": {5, 2},
+		"LookupEvents": {10, 2}, // CloudTrail's
 	}
 
 	// What S3 takes of each prefix, by the factor that accounts have (S3 User Guide:

@@ -4,6 +4,7 @@ import (
 	"eucad/api/acm"
 	"eucad/api/autoscaling"
 	"eucad/api/cloudformation"
+	"eucad/api/cloudtrail"
 	"eucad/api/cloudwatch"
 	"eucad/api/connect"
 	"eucad/api/cost"
@@ -66,6 +67,7 @@ func (f *FrontEnd) newServices(env *action.Env, ec2Loops []service.Loop, outside
 		secretsmanager.New(d),
 		logs.New(d, f.Telemetry, f.Series),
 		cloudformation.New(d),
+		cloudtrail.New(d, f.gate.Trail),
 		quotas.New(d),
 		cost.New(d, f.Books.Prices, service.Loop{Name: "usage", Every: meter.BookEvery, Do: f.Books.Pass}),
 	}

@@ -13,7 +13,7 @@ import (
 const pageSize = 5
 
 var (
-	reading  = regexp.MustCompile(`^(BatchGet|Describe|Filter|Get|List|Search|Simulate|Test|Validate)`)
+	reading  = regexp.MustCompile(`^(BatchGet|Describe|Filter|Get|List|Lookup|Search|Simulate|Test|Validate)`)
 	deleting = regexp.MustCompile(`^(Cancel|Delete|Deregister|Detach|Disassociate|Release|Remove|Revoke|Terminate)`)
 )
 

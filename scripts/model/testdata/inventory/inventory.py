@@ -5,7 +5,7 @@ import boto3
 from botocore import xform_name
 from botocore.exceptions import ClientError
 
-SERVICES = """acm autoscaling ce cloudformation cloudwatch dlm ec2 elb elbv2 events iam kms logs rbin
+SERVICES = """acm autoscaling ce cloudformation cloudtrail cloudwatch dlm ec2 elb elbv2 events iam kms logs rbin
     resourcegroupstaggingapi route53 secretsmanager service-quotas sns sqs ssm""".split()
 
 # These describe things that exist, so an empty list would be false.
