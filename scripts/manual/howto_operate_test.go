@@ -4,6 +4,8 @@ var operateHowTos = []howTo{
 	{page: "docs/operate/repair.md", before: "start_cloud", want: `^ok .*1 image.*Found nothing to drop`},
 	{page: "docs/operate/accounts.md", before: "start_cloud", after: "eucad account list | grep -c alice || true",
 		want: `vcpus +64 .*\n0\n$`},
+	{page: "docs/operate/audit.md", before: "start_cloud; launch; call DeleteKeyPair || true",
+		want: `RunInstances +OK .*DeleteKeyPair +MissingParameter`},
 	{page: "docs/operate/backup.md", before: preparedShell + "; launch",
 		want: `Restored.* full .*/mnt/other-disk/eucad-`},
 	{page: "docs/operate/maintenance.md", before: "start_cloud; launch",

@@ -12,6 +12,7 @@ var serviceHowTos = []howTo{
 	{page: "docs/use/notifications.md", before: preparedShell, want: `^Release 2 is out\n$`},
 	{page: "docs/use/queues.md", before: preparedShell, want: `resize-photo\n.*NotVisible": "0"`},
 	{page: "docs/use/s3.md", before: preparedShell, want: `\n(Welcome\n){4}`},
+	{page: "docs/use/cloudtrail.md", before: preparedShell, want: `CreateSecurityGroup\troot\n.*"eventName":"Delete`},
 	{page: "docs/use/logs.md", before: preparedShell, want: `web\tERROR disk full`},
 	{page: "docs/use/secrets.md", before: preparedShell,
 		want: `second-password\nfirst-password\n.*/shop/db/password\sexample.*my secret\n.*has the default key policy`},

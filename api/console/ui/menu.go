@@ -83,7 +83,7 @@ var operatorMenus = append(tenantMenus[:len(tenantMenus):len(tenantMenus)], Menu
 	{"Tasks", "/operator/tasks", "docs/operate/monitoring.md", ""},
 	{"Accounts", "/operator/accounts", "docs/operate/accounts.md", ""},
 	{"Site networks", "/operator/site-networks", "docs/install/site-networks.md", ""},
-	{"Audit trail", "/operator/audit", "docs/operate/monitoring.md#audit-trail", ""},
+	{"Audit trail", "/operator/audit", "docs/operate/audit.md", ""},
 	{"Service levels", "/operator/service-levels", "docs/operate/usage.md#service-levels", ""},
 }})
 
