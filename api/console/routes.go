@@ -12,6 +12,7 @@ import (
 	"eucad/api/console/dashboard"
 	"eucad/api/console/dns"
 	"eucad/api/console/event"
+	"eucad/api/console/history"
 	"eucad/api/console/home"
 	"eucad/api/console/iam"
 	"eucad/api/console/image"
@@ -95,6 +96,7 @@ func register(m *page.Mux, o Options) {
 	// Monitoring.
 	alarm.Register(tenant)
 	dashboard.Register(tenant)
+	history.Register(tenant)
 	metric.Register(tenant)
 
 	// Account.

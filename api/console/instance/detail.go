@@ -6,6 +6,7 @@ import (
 
 	"al.essio.dev/pkg/shellescape"
 
+	"eucad/api/console/history"
 	"eucad/api/console/lookup"
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
@@ -25,6 +26,7 @@ func (s Sources) detail(r *page.Request) (*ui.Page, error) {
 	p := &ui.Page{Title: title(i), Parent: parent, Status: ui.State(string(state)), Tabs: ui.InstanceTabs(id),
 		Actions: stateActions(r, id, state), Live: true}
 	owner.Add(p, owner.FromTags(i.Tags))
+	history.Offer(r, p, id)
 	if state == cloud.Running {
 		checks := lookup.InstanceChecks(r, id)
 		p.Status, p.Body = checks.State(id, string(state)), append(p.Body, checks.Notice(id))

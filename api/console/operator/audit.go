@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"eucad/api/admin"
+	"eucad/api/console/history"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/store/cloud"
@@ -61,7 +62,7 @@ func (p pages) auditSearch(r *page.Request) (*ui.Page, error) {
 		if e.ID != "" && e.Name != "" {
 			action.URL = page.URL(auditLink.URL+path(e.ID), "time", e.Time.UTC().Format(time.RFC3339))
 		}
-		t.Add("", exactTime(e.Time), action, subject(&e), caller(&e, accounts), ui.Mono(e.From), result(&e))
+		t.Add("", exactTime(e.Time), action, subject(&e), caller(&e, accounts), ui.Mono(e.From), history.Result(&e))
 	}
 	out.Body = append(out.Body, r.List(t))
 	return out, nil
@@ -117,13 +118,6 @@ func caller(e *audit.Event, accounts *accountLinks) ui.Value {
 	return noted(accounts.to(e.Who.Account), cmp.Or(e.Who.Principal(), strings.ToLower(e.Who.Type)))
 }
 
-func result(e *audit.Event) ui.Value {
-	if e.Error != "" {
-		return ui.Badge(e.Error, ui.Bad)
-	}
-	return ui.Badge("OK", ui.Good)
-}
-
 func (p pages) auditEvent(r *page.Request) (*ui.Page, error) {
 	id := r.PathValue("id")
 	params := page.Params("request", id, "last", strconv.Itoa(maxEvents))
@@ -149,7 +143,7 @@ func (p pages) auditEvent(r *page.Request) (*ui.Page, error) {
 	if err := encoder.Encode(e); err != nil {
 		return nil, err
 	}
-	return &ui.Page{Title: e.Name, Parent: auditLink, Status: result(e), Body: []ui.Component{
+	return &ui.Page{Title: e.Name, Parent: auditLink, Status: history.Result(e), Body: []ui.Component{
 		ui.Box("Details", eventDetails(e, accounts)),
 		ui.Code{Label: "Record", Text: record.String()},
 	}}, nil

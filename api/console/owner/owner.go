@@ -13,6 +13,7 @@ import (
 	"cmp"
 	"strings"
 
+	"eucad/api/console/history"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/ec2/wire"
@@ -88,11 +89,13 @@ func TagValue(key, value string) ui.Value {
 func IsSystemTag(key string) bool { return strings.HasPrefix(strings.ToLower(key), "aws:") }
 
 // Mark returns build with a notice about the owners of the page's resources. In a form, the notice is a warning.
+// Any other page also gets a link to the event history of its resource.
 func (find Finder) Mark(build page.Builder) page.Builder {
 	return func(r *page.Request) (*ui.Page, error) {
 		p, err := build(r)
 		if err == nil {
 			Add(p, find(r)...)
+			history.Offer(r, p, cmp.Or(r.PathValue("bucket"), r.FormValue("arn"), names(r)[0]))
 		}
 		return p, err
 	}

@@ -7,6 +7,7 @@ import (
 	acm "eucad/api/acm/wire"
 	autoscaling "eucad/api/autoscaling/wire"
 	cloudformation "eucad/api/cloudformation/wire"
+	cloudtrail "eucad/api/cloudtrail/wire"
 	cloudwatch "eucad/api/cloudwatch/wire"
 	connect "eucad/api/connect/wire"
 	cost "eucad/api/cost/wire"
@@ -35,6 +36,7 @@ var models = map[string]*protocol.Model{
 	"eucad/api/acm/wire":            acm.Model,
 	"eucad/api/autoscaling/wire":    autoscaling.Model,
 	"eucad/api/cloudformation/wire": cloudformation.Model,
+	"eucad/api/cloudtrail/wire":     cloudtrail.Model,
 	"eucad/api/cloudwatch/wire":     cloudwatch.Model,
 	"eucad/api/connect/wire":        connect.Model,
 	"eucad/api/cost/wire":           cost.Model,

@@ -58,6 +58,7 @@ var tenantMenus = []Menu{
 		{"Alarms", "/alarms", "docs/use/cloudwatch.md", "cloudwatch:DescribeAlarms"},
 		{"Dashboards", "/dashboards", "docs/use/cloudwatch.md", "cloudwatch:ListDashboards"},
 		{"Log groups", "/log-groups", "docs/use/logs.md", "logs:DescribeLogGroups"},
+		{"Event history", "/event-history", "docs/use/cloudtrail.md", "cloudtrail:LookupEvents"},
 	}},
 	{"Messaging", []Entry{
 		{"Queues", "/queues", "docs/use/queues.md", "sqs:ListQueues"},
