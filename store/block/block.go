@@ -35,7 +35,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -347,58 +346,10 @@ func (s *Server) Delete(_ context.Context, id string) error {
 	return nil
 }
 
-// A stalled is a volume whose requests wait, and the cause.
-type stalled struct {
-	id    string
-	cause stallCause
-}
-
-type stallCause int
-
-const (
-	stallOnSpace stallCause = iota // the disk is full
-	stallOnBase                    // a block of its snapshot does not arrive
-	stallOnShare                   // see Restriction
-)
-
-// Stalled returns the volumes whose requests wait for free space or for blocks of a snapshot.
-func (s *Server) Stalled(context.Context) (ids []string, _ error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for v := range s.stalled {
-		ids = append(ids, v.id)
-	}
-	slices.Sort(ids)
-	return slices.Compact(ids), nil
-}
-
-// stall notes that one more request of a volume waits, or one less.
-func (v *volume) stall(cause stallCause, more int) {
-	s, id := v.s, v.id
-	what, why, fix := "volume "+id, "the disk of volumes is full: guest I/O is paused and resumes when space is freed",
-		"free space in "+v.home().Dir+", or make that file system larger"
-	if cause == stallOnBase {
-		what, why, fix = "the snapshot of volume "+id, "guest I/O is paused until a snapshot block is downloaded",
-			"check the front end and its object store"
-	}
-	if cause == stallOnShare {
-		what, why = "the growth of volume "+id, "its owner has used its share of the disk: writes that need space are paused"
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	key := stalled{id, cause}
-	if s.stalled[key] += more; s.stalled[key] > 0 {
-		s.opt.Troubles.Set(what, errors.New(why), fix)
-		return
-	}
-	delete(s.stalled, key)
-	s.opt.Troubles.Clear(what)
-}
-
 // waitForRoom returns when there is room on the disk, or ctx ends.
 func (v *volume) waitForRoom(ctx context.Context) error {
-	v.stall(stallOnSpace, 1)
-	defer v.stall(stallOnSpace, -1)
+	v.stall(StallOnSpace, 1)
+	defer v.stall(StallOnSpace, -1)
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {

@@ -56,16 +56,8 @@ func (v *volume) awaitBase(ctx context.Context, block int64) error {
 	}
 	v.s.hold(b) // the volume may move to another pool meanwhile
 	defer v.s.leave(b)
-	reported := make(chan struct{})
-	slow := time.AfterFunc(v.s.opt.readTimeout/4, func() {
-		defer close(reported)
-		v.stall(stallOnBase, 1)
-	})
-	defer func() {
-		if !slow.Stop() {
-			<-reported
-			v.stall(stallOnBase, -1)
-		}
-	}()
+	slow := watchdog{v: v, cause: StallOnBase}
+	slow.start()
+	defer slow.stop()
 	return b.bring(ctx, block)
 }

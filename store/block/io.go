@@ -117,9 +117,9 @@ func (v *volume) withRoom(ctx context.Context, do func() error) error {
 			if ctx.Err() != nil {
 				return errSlow
 			}
-			v.stall(stallOnShare, 1)
+			v.stall(StallOnShare, 1)
 			err = retryRestricted(ctx, do)
-			v.stall(stallOnShare, -1)
+			v.stall(StallOnShare, -1)
 		}
 		if !isFull(err) {
 			return err

@@ -240,9 +240,8 @@ func TestStalledFetch(t *testing.T) {
 	c, err = s.open("vol-1", "", 0)
 	must(t, err)
 	must(t, c.send(cmdRead, 0, 0, sector, nil))
-	for ids := []string(nil); !slices.Equal(ids, []string{"vol-1"}); time.Sleep(time.Millisecond) {
-		ids, err = s.Stalled(t.Context())
-		must(t, err)
+	for s.StallCauses()["vol-1"] != StallOnBase {
+		time.Sleep(time.Millisecond)
 	}
 	if !slices.ContainsFunc(troubles.All(), func(t trouble.Trouble) bool { return strings.Contains(t.What, "vol-1") }) {
 		t.Errorf("the operator is told %v", troubles.All())

@@ -317,8 +317,9 @@ func (s *session) dispatch(r *request) {
 	if s.workers < workersMost {
 		s.workers++
 		s.waiting.Go(func() {
+			slow := watchdogOf(s.dev)
 			for r := range s.work {
-				s.finish(r)
+				s.finish(r, slow)
 			}
 		})
 	}
@@ -346,14 +347,15 @@ func (s *session) check(r *request) syscall.Errno {
 }
 
 // finish does a request that takes its time, and answers it.
-func (s *session) finish(r *request) {
+func (s *session) finish(r *request, slow *watchdog) {
+	if r.kind == cmdRead && s.canSplice(r) && s.spliceRead(r) {
+		return
+	}
 	var err error
 	answer := appendReply(nil, r.cookie, 0)
+	slow.start()
 	switch r.kind {
 	case cmdRead:
-		if s.canSplice(r) && s.spliceRead(r) {
-			return
-		}
 		b := bufferOf(len(answer) + r.n)
 		defer free(b)
 		copy(b, answer)
@@ -371,6 +373,7 @@ func (s *session) finish(r *request) {
 	if err == nil && r.flags&cmdFlagFUA != 0 && r.kind != cmdRead && r.kind != cmdFlush {
 		err = s.dev.sync(s.ctx)
 	}
+	slow.stop() // before the answer, which waits for a client that is paused or throttled
 	if err != nil && s.ctx.Err() != nil {
 		return // the connection ends: the client comes again, and asks again
 	}

@@ -48,6 +48,9 @@ func TestFloor(t *testing.T) {
 	for len(troubles.All()) == 0 { // it waits
 		time.Sleep(time.Millisecond)
 	}
+	if got := s.StallCauses()["vol-1"]; got != StallOnSpace {
+		t.Errorf("it is stalled on %q, want %q", got, StallOnSpace)
+	}
 	if used, total, err := s.Space(t.Context()); err != nil || used < 60<<20 || used != total {
 		t.Errorf("full: %d of %d bytes are used (%v), want all", used, total, err)
 	}
