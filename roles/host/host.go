@@ -225,6 +225,7 @@ func Run(ctx context.Context, c config.Config) (err error) {
 	g.Go(func() error { return h.agent.HoldLease(ctx, localGrantors(f, leases, zone, h.name)) })
 	g.Go(func() error { return leases.WatchGateway(ctx, cluster.ProbeTCP(h.agent.Host)) })
 	g.Go(func() error { return h.serveDNS(ctx, c, at.Addr()) })
+	g.Go(func() error { return volumes.run(ctx) })
 	g.Go(func() error { return f.Run(ctx) })
 	g.Go(func() error { return h.register(ctx, c, zone, w.net(at), volumes.hello, f) })
 	return g.Wait()

@@ -66,12 +66,13 @@ func openVolumes(ctx context.Context, c config.Config, name string, s volume.Clo
 	if err != nil {
 		return volumeServer{}, err
 	}
-	here := volume.Here{Server: b, Cloud: s}
+	beat := volume.OpenHeartbeat(filepath.Join(c.Dir, "volumes.heartbeat"))
+	here := volume.Here{Server: b, Cloud: s, Heartbeat: beat}
 	secrets := b.Secrets()
 	if len(secrets) == 0 {
-		return volumeServer{here, b, plan.VolumesHello{Directory: c.Volumes != "" || len(pools) > 1}}, nil
+		return volumeServer{here, b, beat, plan.VolumesHello{Directory: c.Volumes != "" || len(pools) > 1}}, nil
 	}
-	return volumeServer{volume.Shared{Member: here, Cloud: s, Host: name}, b,
+	return volumeServer{volume.Shared{Member: here, Cloud: s, Host: name}, b, beat,
 		plan.VolumesHello{Secret: secrets[0], MoreSecrets: secrets[1:]}}, nil
 }
 
@@ -79,7 +80,16 @@ func openVolumes(ctx context.Context, c config.Config, name string, s volume.Clo
 type volumeServer struct {
 	volume.Server
 	block *block.Server
+	beat  *volume.Heartbeat
 	hello plan.VolumesHello
+}
+
+// run records that the server takes requests, until ctx ends.
+func (s volumeServer) run(ctx context.Context) error {
+	if s.beat == nil {
+		return nil
+	}
+	return s.beat.Run(ctx)
 }
 
 func (s volumeServer) close() error {

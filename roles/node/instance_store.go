@@ -107,6 +107,9 @@ func (a *Agent) pauseForShare(ctx context.Context, id string) {
 	first := false
 	a.update(id, func(m *machine) {
 		first, m.overShare, m.paused, m.reboot = !m.overShare, true, true, reboot{}
+		if first {
+			a.reports.add(m.status())
+		}
 	})
 	err := a.within(ctx, pauseTime, func(ctx context.Context) error { return a.opt.Driver.Pause(ctx, id) })
 	if err != nil {

@@ -196,6 +196,7 @@ type machine struct {
 	console *cloud.Console // what it had written when it was removed; nil before
 
 	overShare bool // its guest stays paused, because its instance store may not grow
+	diskFull  bool // the hypervisor had paused its guest at the last sample; see noteDiskFull
 
 	memory      plan.MemoryStatus // of the image in want
 	memoryTries int               // that have failed
@@ -538,7 +539,7 @@ func (m *machine) observe(s hyper.Status) {
 // status returns what to report of m.
 func (m *machine) status() plan.Status {
 	s := plan.Status{ID: m.want.ID, State: m.known.State, Boot: m.known.Boot, Since: m.want.Since, Ended: m.ended,
-		Stays: m.stays, Eviction: m.eviction, Memory: m.memory}
+		Stays: m.stays, Eviction: m.eviction, Memory: m.memory, Paused: m.whyPaused()}
 	s.ClockRefused = m.wrongClock > 0 && m.wrongClock == m.known.Boot
 	if m.check.boot == m.known.Boot {
 		s.Check = m.check.result

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"eucad/hyper"
 	"eucad/roles/plan"
+	"eucad/store/cloud"
 )
 
 // pauseTime bounds one try to pause guests, and one to power off those that could not be paused.
@@ -63,15 +65,40 @@ func (a *Agent) update(id string, f func(*machine)) {
 
 func (a *Agent) notePaused(id string) {
 	a.update(id, func(m *machine) {
-		if !m.paused {
-			a.log.Warn("lease expired: guest is paused", "instance", id)
-		}
+		first := !m.paused
 		m.paused, a.lease.owed = true, true
+		if first {
+			a.log.Warn("lease expired: guest is paused", "instance", id)
+			a.reports.add(m.status())
+		}
 		m.reboot = reboot{} // a frozen guest cannot shut down, so its deadline starts again
 		if m.leave != nil { // a live migration would wait for the guest, and hold up its resume
 			m.leave()
 		}
 	})
+}
+
+// whyPaused returns why a guest that should run stands still.
+func (m *machine) whyPaused() cloud.Pause {
+	switch {
+	case m.known.State != hyper.Running:
+	case m.overShare:
+		return cloud.PausedOverShare
+	case m.paused:
+		return cloud.PausedNoLease
+	case m.diskFull:
+		return cloud.PausedDiskFull
+	}
+	return ""
+}
+
+// noteDiskFull reports when the hypervisor has paused a guest for lack of space, and when that ends. a.mu is held.
+func (a *Agent) noteDiskFull(m *machine, now hyper.Counters) {
+	full := now.Paused && m.expectedToRespond() && slices.ContainsFunc(m.want.Disks, isLocal)
+	if full != m.diskFull {
+		m.diskFull = full
+		a.reports.add(m.status())
+	}
 }
 
 func (a *Agent) isPaused(id string) (paused bool) {

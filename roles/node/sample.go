@@ -106,6 +106,7 @@ func (a *Agent) sample(ctx context.Context) error {
 		r.ports = a.portStats(ctx, ports)
 		a.mu.Lock()
 		probes := a.checkGuest(m, &m.history.last, &r)
+		a.noteDiskFull(m, counters)
 		m.history.add(r, wall)
 		a.mu.Unlock()
 		a.probe(m, ports, probes)

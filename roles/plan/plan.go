@@ -104,6 +104,9 @@ type Status struct {
 	// Check is the result of the instance status check in this Boot. It is "" until there is one, and on older nodes.
 	Check Check `json:",omitempty"`
 
+	// Paused says why its guest stands still. Older nodes omit it.
+	Paused cloud.Pause `json:",omitempty"`
+
 	// Sent is how many MiB of its memory have gone there.
 	Sent int `json:",omitempty"`
 
@@ -144,6 +147,7 @@ func (s *Status) Bound() {
 		s.Err = strings.ToValidUTF8(s.Err[:text], "") + "…"
 	}
 	s.Refusal = hyper.Refusal(strings.ToValidUTF8(string(s.Refusal[:min(len(s.Refusal), text)]), ""))
+	s.Paused = cloud.Pause(cloud.Clip(string(s.Paused)))
 	s.Memory.Err = strings.ToValidUTF8(s.Memory.Err[:min(len(s.Memory.Err), text)], "")
 	if s.Eviction != nil {
 		e := *s.Eviction // a simulated node shares it

@@ -150,6 +150,7 @@ type Instance struct {
 	Hypervisor           string    `json:",omitempty"` // KVM or Xen, of its node; the API says HypervisorType
 	StatusSince          time.Time // when its status checks last changed
 	Impaired             bool      `json:",omitempty"` // its node is not heard of
+	Paused               Pause     `json:",omitempty"` // as its node last reported
 	FailedBoot           uint64    `json:",omitempty"` // see Unresponsive
 	Unstartable          bool      `json:",omitempty"` // its guest is gone, and so is a volume's data or a PCI device
 	RecoverFrom          time.Time `json:",omitzero"`  // the StatusSince of an outage in which an alarm asked for recovery
@@ -180,6 +181,16 @@ func (i *Instance) SetResponsive(responsive bool, now time.Time) {
 		i.StatusSince = now
 	}
 }
+
+// A Pause is why the guest of a running instance stands still, or "".
+type Pause string
+
+// The reasons. Nodes send them, and they are stored.
+const (
+	PausedDiskFull  Pause = "disk-full"  // by the hypervisor, because the node's disk has no space for its local disks
+	PausedOverShare Pause = "over-share" // by its node, whose disk is nearly full; see QuotaDiskShare
+	PausedNoLease   Pause = "no-lease"   // by its node, which cannot reach a head
+)
 
 // A Relocation takes an instance from its node to another one.
 type Relocation struct {
@@ -280,6 +291,7 @@ func (i *Instance) Move(to InstanceState, now time.Time) error {
 	}
 	i.Vacant = i.State == Stopped && to == ShuttingDown
 	i.State, i.Since, i.Late, i.Graceful, i.Preempting = to, now, "", false, false
+	i.Paused = ""
 	return nil
 }
 

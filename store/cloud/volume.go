@@ -105,7 +105,7 @@ type Volume struct {
 	Change *VolumeChange `json:",omitempty"` // the last modification
 	HoldIO bool          `json:",omitempty"` // AutoEnableIO was switched off
 
-	Stalled time.Time `json:",omitzero"` // since when its writes wait, for its server's disk is full
+	Stalled time.Time `json:",omitzero"` // since when its server says that its requests wait
 
 	// Unconfirmed says that DeleteOnTermination comes from a backup, and that the owner may have cleared it since.
 	// Terminating the instance keeps such a volume.

@@ -89,6 +89,9 @@ func stepInstance(i cloud.Instance, s *plan.Status, waited time.Duration, now ti
 			i.Late = late(i, s, waited)
 			noteClock(&i, s)
 			noteCheck(&i, s, now)
+			if s != nil && i.State == cloud.Running {
+				i.Paused = s.Paused
+			}
 			return i
 		}
 		waited = 0
@@ -355,5 +358,6 @@ func differs(was, next *cloud.Instance) bool {
 	return next.State != was.State || next.Cut != was.Cut || next.Late != was.Late || next.Boot != was.Boot ||
 		next.Relocation != was.Relocation || next.Graceful != was.Graceful || next.Spot != was.Spot ||
 		next.Unstartable != was.Unstartable || next.Hibernation != was.Hibernation || next.Password != was.Password ||
-		next.Restored != was.Restored || next.GuestCPU != was.GuestCPU || next.FailedBoot != was.FailedBoot
+		next.Restored != was.Restored || next.GuestCPU != was.GuestCPU || next.FailedBoot != was.FailedBoot ||
+		next.Paused != was.Paused
 }

@@ -175,6 +175,7 @@ func (r router) move(ctx context.Context, m move) error {
 	r.pools.setTidied(r.zone, false)
 	return r.update(ctx, m.volumes, func(tx store.Tx, v cloud.Volume) error {
 		slog.Info("volume moves to another server", "volume", v.ID, "node", m.to, "from", v.Server)
+		r.meterFailover(tx, &v)
 		return setServer(ctx, tx, v, m.to)
 	})
 }

@@ -15,12 +15,13 @@ type probe struct {
 	zone   string
 	sent   time.Time
 	server volume.Server // nil if the zone has none
+	stalls volume.Stalls // of the servers that have answered
 	err    error
 }
 
-// noteOutages records which servers of a zone have not answered for downAfter. Only an answer ends an outage, so
-// it outlasts a restart of the front end.
-func (k *Keeper) noteOutages(ctx context.Context, p probe, recorded map[string]time.Time) error {
+// outagesAfter returns which servers of a zone have not answered for downAfter. Only an answer ends a recorded outage,
+// so it outlasts a restart of the front end.
+func (k *Keeper) outagesAfter(p probe, recorded map[string]time.Time) map[string]time.Time {
 	down := map[string]time.Time{}
 	add := func(host string) {
 		if down[host] = recorded[host]; down[host].IsZero() {
@@ -43,8 +44,13 @@ func (k *Keeper) noteOutages(ctx context.Context, p probe, recorded map[string]t
 		}
 		maps.Copy(down, recorded)
 	}
+	return down
+}
+
+// noteOutages records the servers of a zone that are down.
+func (k *Keeper) noteOutages(ctx context.Context, zone string, down, recorded map[string]time.Time) error {
 	if maps.EqualFunc(down, recorded, time.Time.Equal) {
 		return nil
 	}
-	return k.db.Write(ctx, func(tx store.Tx) error { return ec2.PutOutages(ctx, tx, p.zone, down) })
+	return k.db.Write(ctx, func(tx store.Tx) error { return ec2.PutOutages(ctx, tx, zone, down) })
 }

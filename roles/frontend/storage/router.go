@@ -228,6 +228,20 @@ func (r router) Stalled(ctx context.Context) ([]string, error) {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(all...)))), err
 }
 
+// Stalls returns those of all servers that are not down; see volume.StallsOf.
+func (r router) Stalls(ctx context.Context) (volume.Stalls, error) {
+	hosts, answers, err := each(ctx, r, func(s volume.Movable) (volume.Stalls, error) { return volume.StallsOf(ctx, s) })
+	all := volume.Stalls{Volumes: map[string]block.StallCause{}}
+	for n, a := range answers {
+		maps.Copy(all.Volumes, a.Volumes)
+		for _, g := range a.Gaps {
+			g.Host = hosts[n]
+			all.Gaps = append(all.Gaps, g)
+		}
+	}
+	return all, err
+}
+
 // Space returns that of the pool, which any of its servers can measure.
 func (r router) Space(ctx context.Context) (used, total int64, err error) {
 	at := slices.IndexFunc(r.pool.Servers, func(host string) bool { return !r.isDown(host) })

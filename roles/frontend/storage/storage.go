@@ -84,6 +84,8 @@ type Keeper struct {
 	counted  sync.Map // by zone: the number of its volumes in its last survey
 	failing  sync.Map // by zone: when the first of its failed probes was sent
 
+	downtimes sync.Map // by zone: its *downtime
+
 	mu      sync.Mutex
 	busy    map[string]bool // volumes and snapshots that a server is asked for
 	running sync.WaitGroup

@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"eucad/hyper"
 	"eucad/roles/peer"
@@ -74,6 +76,9 @@ type answer struct {
 	Others      bool     `json:",omitempty"` // have the lease
 	IDs         []string `json:",omitempty"`
 
+	Causes map[string]block.StallCause `json:",omitempty"` // of IDs that are stalled
+	Gaps   []Gap                       `json:",omitempty"`
+
 	Listing block.Listing    `json:",omitzero"`
 	Info    block.Info       `json:",omitzero"`
 	Usage   block.Usage      `json:",omitzero"`
@@ -121,9 +126,9 @@ func handler(s Server, front ...peer.Role) http.Handler {
 		a.Kept, err = s.Keeps(ctx, t.Snapshot)
 		return a, err
 	}, front...)
-	on("stalled", func(ctx context.Context, _ task) (a answer, err error) {
-		a.IDs, err = s.Stalled(ctx)
-		return a, err
+	on("stalled", func(ctx context.Context, _ task) (answer, error) {
+		stalls, err := StallsOf(ctx, s)
+		return answer{IDs: slices.Sorted(maps.Keys(stalls.Volumes)), Causes: stalls.Volumes, Gaps: stalls.Gaps}, err
 	}, front...)
 	on("list", func(ctx context.Context, _ task) (a answer, err error) {
 		a.Listing, err = ListTaken(ctx, s)

@@ -39,7 +39,7 @@ type Server interface {
 	// Keeps reports whether a snapshot is still needed here.
 	Keeps(ctx context.Context, snapshot string) (bool, error)
 
-	// Stalled returns the volumes whose requests wait for free space or for blocks of a snapshot.
+	// Stalled returns the volumes whose requests wait; see also StallsOf.
 	Stalled(ctx context.Context) ([]string, error)
 
 	// Serve serves a volume to a host, until one of both hangs up.
@@ -60,7 +60,8 @@ type Claim struct {
 // have anybody's volume, or one of anybody's snapshot. What it knows needs no front end.
 type Here struct {
 	*block.Server
-	Cloud Cloud
+	Cloud     Cloud
+	Heartbeat *Heartbeat // nil: it reports no gaps
 }
 
 var _ Server = Here{}

@@ -35,6 +35,8 @@ type Item struct {
 	Missing int64  // as in Health
 	Cause   string
 	Start   *Start // of a pending instance
+
+	Available []Span // the latest that are booked as such, oldest first; see noteStall
 }
 
 // Tags are those of a resource, as one text: a URL's query, which has its keys in order.
@@ -71,6 +73,9 @@ func (l *Ledger) Pass(m Moment) {
 	}
 	if m.SetSince(l.Now) {
 		l.settleAll(false)
+		for _, it := range l.Items {
+			it.Available = nil // a stall would be booked in other hours than they were
+		}
 	}
 	l.Now = m
 }
@@ -91,6 +96,9 @@ func (l *Ledger) Note(e Event) {
 		return
 	case Refused:
 		l.noteRefusal(e)
+		return
+	case Stalled:
+		l.noteStall(e)
 		return
 	}
 	l.settle(e.ID, it, false)
@@ -157,6 +165,7 @@ func (l *Ledger) settle(id string, it *Item, away bool) {
 		l.bookService(id, it, from, to)
 		from = to
 	}
+	it.noteAvailable(l.Now.At)
 	it.Since = l.Now.At
 }
 

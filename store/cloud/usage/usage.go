@@ -123,7 +123,7 @@ type Event struct {
 
 	Price float64 `json:"p,omitempty"`  // for Priced
 	In    string  `json:"r,omitempty"`  // the reservation or Dedicated Host that an instance occupies
-	Wall  int64   `json:"at,omitempty"` // for Refused, which is stored later than it happens
+	Wall  int64   `json:"at,omitempty"` // for Refused and Stalled, which are stored later than they happen
 	Health
 }
 
@@ -138,6 +138,7 @@ const (
 	Deleted            // it is gone; without an ID, all of the account is
 	Priced             // Spot instances of a Type and Zone cost Price from now on
 	Refused            // N requests for a Type in a Zone were refused for lack of capacity
+	Stalled            // a disk of the instance could not do I/O for N milliseconds from Wall on, because of Cause
 )
 
 // A Moment is when something happened, in milliseconds.

@@ -4,9 +4,30 @@ import (
 	"strings"
 	"time"
 
+	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/cloud/usage"
 )
+
+// MeterStall counts a period in which a volume could not do I/O as downtime of the instances that hold it. The ledger
+// ignores the parts in which an instance did not run, or was down anyway.
+func MeterStall(tx store.Tx, v *cloud.Volume, from, to time.Time, cause string) {
+	for _, a := range v.Attachments() {
+		start := max(from.UnixMilli(), a.Attached.UnixMilli())
+		if length := to.UnixMilli() - start; length > 0 && a.Holder != "" {
+			tx.Meter(usage.Event{Op: usage.Stalled, Account: v.AccountID, ID: a.InstanceID, Wall: start, N: length,
+				Health: usage.Health{Cause: cause}})
+		}
+	}
+}
+
+// pauseCauses follow the name of a node. A share counts against the cloud too, because it applies only while the
+// operator's disk is nearly full, and to space that the account was granted.
+var pauseCauses = map[cloud.Pause]string{
+	cloud.PausedDiskFull:  "had no space for its local disks",
+	cloud.PausedOverShare: "had a nearly full disk, and the account was over its disk-share",
+	cloud.PausedNoLease:   "could not reach a head",
+}
 
 // instanceHealth returns what an instance's row says about the service that its owner receives.
 func instanceHealth(i *cloud.Instance) (h usage.Health) {
@@ -18,6 +39,8 @@ func instanceHealth(i *cloud.Instance) (h usage.Health) {
 	case i.State == cloud.Running:
 		if i.Impaired {
 			h.Missing, h.Cause = 1, "node "+i.Node+" was unreachable"
+		} else if why := pauseCauses[i.Paused]; why != "" {
+			h.Missing, h.Cause = 1, "it was paused, because node "+i.Node+" "+why
 		}
 		return h
 	case i.State == cloud.Pending && i.Preempting:

@@ -67,9 +67,11 @@ func VolumesAtWork(ctx context.Context, rx store.Rx) ([]cloud.Volume, error) {
 	return Volumes.Query(ctx, rx, volumesAtWork)
 }
 
-var volumesStalled = Volumes.Where("impaired = 1 AND json_extract(body, '$.Stalled') IS NOT NULL")
+var volumesStalled = Volumes.Where(`impaired = 1
+	AND (json_extract(body, '$.Stalled') IS NOT NULL OR instance_id <> '')`)
 
-// VolumesStalled returns the volumes, of every account, that are Stalled.
+// VolumesStalled returns the volumes, of every account, that are Stalled, and the attached ones that are Missing or
+// Refused.
 func VolumesStalled(ctx context.Context, rx store.Rx) ([]cloud.Volume, error) {
 	return Volumes.Query(ctx, rx, volumesStalled)
 }

@@ -3,6 +3,7 @@ package ec2
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"time"
 
 	"eucad/store"
@@ -124,3 +125,15 @@ func ImpairedVolumes(ctx context.Context, rx store.Rx, ids []string) (map[string
 }
 
 var volumesAmong = Volumes.Where("id " + store.InList)
+
+// VolumesServedAmong returns those of some volumes that VolumesServedIn would.
+func VolumesServedAmong(ctx context.Context, rx store.Rx, zone string, ids []string) ([]cloud.Volume, error) {
+	aliases, err := ZoneAliases(ctx, rx)
+	if err != nil {
+		return nil, err
+	}
+	all, err := Volumes.Query(ctx, rx, volumesAmong, store.List(ids))
+	return slices.DeleteFunc(all, func(v cloud.Volume) bool {
+		return v.Pool != cloud.PoolNetwork || aliases.Cluster(v.Zone) != aliases.Cluster(zone)
+	}), err
+}

@@ -1,0 +1,112 @@
+package volume
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"eucad/store/base/clock"
+)
+
+const (
+	beatEvery   = 5 * time.Second    // a crash seems up to so much longer than it was
+	frozenAfter = 2 * beatEvery      // without a beat, the process was stopped by a signal or starved
+	keepGaps    = 10 * time.Minute   // after their first report, in case the front end fails to store them
+	maxGaps     = 32                 // the oldest are dropped
+	maxGap      = 7 * 24 * time.Hour // a longer one more likely comes from a wrong clock
+)
+
+// A Heartbeat finds out when a volume server did not run. The front end cannot: it misses restarts between two probes,
+// and may be the same process. The modification time of a file is the last beat, and its content lists the gaps. The
+// file is never synced, so a beat costs one system call.
+type Heartbeat struct {
+	path string
+
+	mu      sync.Mutex
+	last    time.Time
+	started bool
+	gaps    []storedGap
+	unsaved bool
+}
+
+type storedGap struct {
+	From, To time.Time
+	Reported time.Time `json:",omitzero"`
+}
+
+// OpenHeartbeat reads what an earlier server has left in a file, if anything.
+func OpenHeartbeat(path string) *Heartbeat {
+	h := &Heartbeat{path: path}
+	if info, err := os.Stat(path); err == nil {
+		h.last = info.ModTime()
+	}
+	if text, err := os.ReadFile(path); err != nil || json.Unmarshal(text, &h.gaps) != nil {
+		h.gaps, h.unsaved = nil, true // a power failure may have cut it short
+	}
+	return h
+}
+
+// Run beats until ctx ends. Call it while the server takes requests.
+func (h *Heartbeat) Run(ctx context.Context) error {
+	for h.beat(); ctx.Err() == nil; h.beat() {
+		clock.Sleep(ctx, clock.System, beatEvery)
+	}
+	return nil
+}
+
+func (h *Heartbeat) beat() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	now := h.observe()
+	if err := h.save(now); err != nil {
+		slog.Debug("cannot record that the volume server runs", "err", err)
+	}
+}
+
+// observe notes that the server runs now.
+func (h *Heartbeat) observe() (now time.Time) {
+	now = time.Now()
+	if gap := now.Sub(h.last); gap > 0 && gap <= maxGap && (!h.started || gap > frozenAfter) {
+		h.gaps, h.unsaved = append(h.gaps, storedGap{From: now.Add(-gap), To: now}), true
+	}
+	h.last, h.started = now, true
+	before := len(h.gaps)
+	h.gaps = slices.DeleteFunc(h.gaps[max(before-maxGaps, 0):], func(g storedGap) bool {
+		return !g.Reported.IsZero() && now.Sub(g.Reported) > keepGaps
+	})
+	h.unsaved = h.unsaved || len(h.gaps) < before
+	return now
+}
+
+// save also tries to beat if the gaps cannot be written, as on a full disk.
+func (h *Heartbeat) save(now time.Time) error {
+	if h.unsaved {
+		text, err := json.Marshal(h.gaps)
+		h.unsaved = err != nil || os.WriteFile(h.path, text, 0o600) != nil
+	}
+	err := os.Chtimes(h.path, now, now)
+	h.unsaved = h.unsaved || err != nil // the file may have been deleted
+	return err
+}
+
+// report returns the recent gaps, and none for nil.
+func (h *Heartbeat) report() (gaps []Gap) {
+	if h == nil {
+		return nil
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	now := h.observe() // a probe may come before the first beat after a gap
+	for n := range h.gaps {
+		g := &h.gaps[n]
+		if g.Reported.IsZero() {
+			g.Reported, h.unsaved = now, true
+		}
+		gaps = append(gaps, Gap{Ago: now.Sub(g.To), Length: g.To.Sub(g.From)})
+	}
+	return gaps
+}
