@@ -13,6 +13,9 @@ type Recycled struct {
 
 	InstanceID string `json:",omitempty"` // whose termination deleted a volume
 
+	// These are from that instance's tags, which are purged long before the entry.
+	InstanceName, Group, Stack string `json:",omitempty"`
+
 	// Unconfirmed says that the entry comes from a backup, and that its owner may have restored and used the resource
 	// since. Only the operator can purge it.
 	Unconfirmed bool `json:",omitempty"`

@@ -58,5 +58,6 @@ func TestRecycleBinNamesInstanceAndGroup(t *testing.T) {
 	s.Root.Query("autoscaling:UpdateAutoScalingGroup", "AutoScalingGroupName", "workers", "MinSize", "0",
 		"DesiredCapacity", "0").OK()
 	s.AwaitAnswer("vol-", "ec2:ListVolumesInRecycleBin")
+	s.Root.Query("ec2:DeleteTags", "ResourceId.1", id, "Tag.1.Key", "Name").OK() // as the instance's purge would
 	s.Login(s.Root).Get("/recycle-bin").Has("cruncher Instance "+id, "workers Auto Scaling group")
 }

@@ -22,8 +22,7 @@ const (
 	// maxFilterValues is EC2's limit for one request.
 	maxFilterValues = 200
 
-	instanceTag = "aws:recycle-bin:instance-id"
-	stackTag    = "aws:cloudformation:stack-name"
+	binTag = "aws:recycle-bin:"
 )
 
 var tabs = []ui.Value{ui.Link("Deleted resources", root), rulesLink}
@@ -102,15 +101,14 @@ func (tags tagSet) owners(id string) (owners []ui.Value) {
 		}
 	}
 	own := func(key string) string { return tags[[2]string{id, key}] }
-	instance := own(instanceTag)
-	former := func(key string) string { return tags[[2]string{instance, key}] }
-	if name := former("Name"); name != "" {
+	instance := own(binTag + "instance-id")
+	if name := own(binTag + "instance-name"); name != "" {
 		add("Instance "+instance, name)
 	} else {
 		add("Instance", instance)
 	}
-	add("Auto Scaling group", former("aws:autoscaling:groupName"))
-	add("Stack or web service", cmp.Or(own(stackTag), former(stackTag)))
+	add("Auto Scaling group", own(binTag+"group-name"))
+	add("Stack or web service", cmp.Or(own("aws:cloudformation:stack-name"), own(binTag+"stack-name")))
 	add("Lifecycle policy", own("aws:dlm:lifecycle-policy-id"))
 	return owners
 }
@@ -124,13 +122,6 @@ func list(r *page.Request) (*ui.Page, error) {
 		all, err := entries(r)
 		tags := tagSet{}
 		tags.read(r, service.Convert(all, func(e *entry) string { return e.id }))
-		var instances []string
-		for key, value := range tags {
-			if key[1] == instanceTag {
-				instances = append(instances, value)
-			}
-		}
-		tags.read(r, instances)
 		for _, e := range all {
 			resource := ui.Named(e.id, cmp.Or(tags[[2]string{e.id, "Name"}], e.name))
 			resource.URL = "" // it has no page

@@ -23,8 +23,12 @@ func tagsOfNamed(ctx context.Context, rx store.Rx, ids []string) ([]cloud.Tag, e
 			continue
 		}
 		all = append(all, cloud.Tag{ResourceID: id, Key: "aws:recycle-bin:resource-in-bin", Value: "true"})
-		if instance := e.Recycled.InstanceID; instance != "" {
-			all = append(all, cloud.Tag{ResourceID: id, Key: "aws:recycle-bin:instance-id", Value: instance})
+		r := e.Recycled
+		for key, value := range map[string]string{"instance-id": r.InstanceID, "instance-name": r.InstanceName,
+			"group-name": r.Group, "stack-name": r.Stack} {
+			if value != "" {
+				all = append(all, cloud.Tag{ResourceID: id, Key: "aws:recycle-bin:" + key, Value: value})
+			}
 		}
 	}
 	slices.SortFunc(all, func(a, b cloud.Tag) int { return strings.Compare(tagKey(a), tagKey(b)) })

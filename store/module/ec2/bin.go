@@ -75,11 +75,33 @@ func endVolume(ctx context.Context, tx store.Tx, v cloud.Volume, instance string
 	if v.Recycled == nil {
 		return destroyVolume(ctx, tx, v)
 	}
-	v.Recycled.InstanceID = instance
+	if err := noteInstance(ctx, tx.Rx, v.Recycled, v.AccountID, instance); err != nil {
+		return err
+	}
 	if v.Unprovisioned && !client { // as on AWS, nobody pays for the volumes of a failed launch
 		v.Recycled.RuleUntil = time.Time{}
 	}
 	return Volumes.Put(ctx, tx, v)
+}
+
+// noteInstance records in an entry which instance, if any, has had the volume.
+func noteInstance(ctx context.Context, rx store.Rx, entry *cloud.Recycled, account, instance string) error {
+	if instance == "" {
+		return nil
+	}
+	entry.InstanceID = instance
+	tags, err := rx.Tags(ctx, account, "", instance)
+	for _, t := range tags {
+		switch t.Key {
+		case "Name":
+			entry.InstanceName = t.Value
+		case "aws:autoscaling:groupName":
+			entry.Group = t.Value
+		case "aws:cloudformation:stack-name":
+			entry.Stack = t.Value
+		}
+	}
+	return err
 }
 
 // EndSnapshot deletes a snapshot, or moves it to the Recycle Bin. It returns a Fault if the snapshot is locked.
