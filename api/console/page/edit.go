@@ -3,6 +3,7 @@ package page
 import (
 	"crypto/sha256"
 	"encoding/base64"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -84,6 +85,12 @@ func (r *Request) merge(current *ui.Form) error {
 			r.PostForm[f.Name], r.Form[f.Name] = defaults(f), defaults(f)
 		case posted != digest(normalized(defaults(f))):
 			conflicts = append(conflicts, conflict(f))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(shown)) {
+		gone := !slices.ContainsFunc(current.Fields, func(f ui.Field) bool { return f.Name == name })
+		if gone && r.PostForm.Has(name) && r.Edited(name) {
+			conflicts = append(conflicts, ui.Text(name+" no longer applies. You had entered: "+r.Text(name)))
 		}
 	}
 	r.PostForm.Set(shownInput, digestsOf(current))
