@@ -68,6 +68,8 @@ func (s *Server) storeFindings(ctx context.Context) (found []Finding, _ error) {
 		}
 		found = append(found, outageFindings(outages, s.Clusters())...)
 		stalled, err := ec2.VolumesStalled(ctx, rx)
+		// A missing volume has a finding of its own.
+		stalled = slices.DeleteFunc(stalled, func(v cloud.Volume) bool { return v.Stalled.IsZero() })
 		if err != nil || len(stalled) == 0 {
 			return err
 		}
@@ -95,8 +97,8 @@ func stallFinding(volumes int, accounts []string) Finding {
 		owners += " and " + Plural(more, "more account")
 	}
 	what := "I/O is paused on " + Plural(volumes, "volume") + " of " + owners
-	return NewFinding(Critical, "stalled volumes", what+", for lack of space or of a snapshot's blocks",
-		"free or add space in the pool; the writes then continue")
+	return NewFinding(Critical, "stalled volumes", what+", because a pool is full or does not answer",
+		"free or add space, or check the pool and the snapshots' storage; I/O then continues")
 }
 
 // backupFindings returns a finding if the last full backup needs the operator. Unlike eucad doctor, it warns of a cloud

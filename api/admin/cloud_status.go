@@ -14,7 +14,6 @@ import (
 	"eucad/store"
 	"eucad/store/base/metric"
 	cfn "eucad/store/module/cloudformation"
-	"eucad/store/module/ec2"
 )
 
 const (
@@ -231,7 +230,7 @@ func (s *Server) countsAndWork(ctx context.Context) (c CloudStatus, _ error) {
 	w := &Activity{Instances: len(o.Waiting), OldestInstances: o.Waiting[:min(len(o.Waiting), statusItems)]}
 	c.Work = w
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		tasks, err1 := ec2.Tasks(ctx, rx)
+		tasks, err1 := s.tasks(ctx, rx)
 		stacks, err2 := cfn.AllWork(ctx, rx)
 		w.Tasks, w.Stacks, w.FirstTasks = len(tasks), len(stacks), tasks[:min(len(tasks), statusItems)]
 		owners, err3 := namesOf(ctx, rx, w.FirstTasks, func(t *Task) string { return t.Account })
