@@ -8,7 +8,6 @@ import (
 	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
 	"eucad/api/query"
-	"eucad/api/service"
 	"eucad/api/ssm/wire"
 )
 
@@ -25,7 +24,7 @@ func registerAssociations(o page.Router) {
 func associationURL(verb, id string) string { return page.URL(associations.URL+"/"+verb, "id", id) }
 
 func listAssociations(r *page.Request) (*ui.Page, error) {
-	out, err := page.Wire[wire.ListAssociationsOutput](r, "ssm:ListAssociations",
+	out, err := r.Call[wire.ListAssociationsOutput](
 		&wire.ListAssociationsInput{NextToken: pageToken(r)})
 	if err != nil {
 		return nil, err
@@ -42,9 +41,9 @@ func listAssociations(r *page.Request) (*ui.Page, error) {
 }
 
 func describeAssociation(r *page.Request) (*wire.AssociationDescription, error) {
-	out, err := page.Wire[wire.DescribeAssociationOutput](r, "ssm:DescribeAssociation",
+	out, err := r.Call[wire.DescribeAssociationOutput](
 		&wire.DescribeAssociationInput{AssociationId: new(r.Value("id"))})
-	return query.Val(out).AssociationDescription, err
+	return out.AssociationDescription, err
 }
 
 func showAssociation(r *page.Request) (*ui.Page, error) {
@@ -52,7 +51,7 @@ func showAssociation(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, err := page.Wire[wire.DescribeAssociationExecutionsOutput](r, "ssm:DescribeAssociationExecutions",
+	out, err := r.Call[wire.DescribeAssociationExecutionsOutput](
 		&wire.DescribeAssociationExecutionsInput{AssociationId: a.AssociationId, NextToken: pageToken(r)})
 	if err != nil {
 		return nil, err
@@ -85,17 +84,19 @@ func associationForm(r *page.Request, title, permission string, a *wire.Associat
 }
 
 func createAssociationForm(r *page.Request) (*ui.Page, error) {
-	return associationForm(r, "Create association", "ssm:CreateAssociation", new(wire.AssociationDescription)), nil
+	p := associationForm(r, "Create association", "ssm:CreateAssociation", new(wire.AssociationDescription))
+	p.Intro, p.Form.Submit = "The command runs on the targets at once.", "Create"
+	return p, nil
 }
 
 func createAssociation(r *page.Request) (page.Outcome, error) {
 	o, err := readOrder(r)
-	if err != nil {
+	if err = cmp.Or(err, textfield.CheckName(r, "AssociationName", nameCharacters)); err != nil {
 		return page.Outcome{}, err
 	}
-	out, err := page.Wire[wire.CreateAssociationOutput](r, "ssm:CreateAssociation", &wire.CreateAssociationInput{
-		Name: &o.document, Parameters: o.parameters, AssociationName: service.Optional(r.Value("AssociationName")),
-		Targets: o.targets, ScheduleExpression: service.Optional(r.Value("ScheduleExpression"))})
+	out, err := r.Call[wire.CreateAssociationOutput](&wire.CreateAssociationInput{
+		Name: &o.document, Parameters: o.parameters, AssociationName: r.Optional("AssociationName"),
+		Targets: o.targets, ScheduleExpression: r.Optional("ScheduleExpression")})
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -114,7 +115,7 @@ func editAssociationForm(r *page.Request) (*ui.Page, error) {
 func editAssociation(r *page.Request) (page.Outcome, error) {
 	a, err := describeAssociation(r)
 	o, orderErr := readOrder(r)
-	if err = cmp.Or(err, orderErr); err != nil {
+	if err = cmp.Or(err, orderErr, textfield.CheckName(r, "AssociationName", nameCharacters)); err != nil {
 		return page.Outcome{}, err
 	}
 	if textfield.Unchanged(r, "Targets", formatTargets(a.Targets)) { // a tag can hold the form's separators
@@ -123,9 +124,9 @@ func editAssociation(r *page.Request) (page.Outcome, error) {
 	if o.document != *a.Name {
 		a.DocumentVersion = nil
 	}
-	_, err = page.Wire[wire.UpdateAssociationOutput](r, "ssm:UpdateAssociation", &wire.UpdateAssociationInput{
-		Name: &o.document, Parameters: o.parameters, AssociationName: service.Optional(r.Value("AssociationName")),
-		Targets: o.targets, ScheduleExpression: service.Optional(r.Value("ScheduleExpression")),
+	err = r.Exec(&wire.UpdateAssociationInput{
+		Name: &o.document, Parameters: o.parameters, AssociationName: r.Optional("AssociationName"),
+		Targets: o.targets, ScheduleExpression: r.Optional("ScheduleExpression"),
 		AssociationId: a.AssociationId, DocumentVersion: a.DocumentVersion, OutputLocation: a.OutputLocation,
 		MaxConcurrency: a.MaxConcurrency, MaxErrors: a.MaxErrors, ApplyOnlyAtCronInterval: a.ApplyOnlyAtCronInterval,
 		ScheduleOffset: a.ScheduleOffset, ComplianceSeverity: a.ComplianceSeverity, SyncCompliance: a.SyncCompliance})
@@ -135,16 +136,17 @@ func editAssociation(r *page.Request) (page.Outcome, error) {
 func applyAssociation(r *page.Request) (page.Outcome, error) {
 	id := r.Value("id")
 	return page.Done(associationURL("detail", id), "Started a run."),
-		r.JSON("ssm:StartAssociationsOnce", map[string][]string{"AssociationIds": {id}}, nil)
+		r.Exec(&wire.StartAssociationsOnceInput{AssociationIds: []string{id}})
 }
 
 func deleteAssociationsForm(r *page.Request) (*ui.Page, error) {
-	return confirmation(r, associations, "Delete", "ssm:DeleteAssociation",
-		"These associations will not run again. What they have changed on instances stays.")
+	return confirmSelected(r, ui.Confirmation{Verb: "Delete", What: "associations", Parent: associations,
+		Permission: "ssm:DeleteAssociation",
+		Lead:       "These associations will not run again. What they have changed on instances stays."})
 }
 
 func deleteAssociations(r *page.Request) (page.Outcome, error) {
 	return r.Each(associations.URL, "Deleted", func(id string) error {
-		return r.JSON("ssm:DeleteAssociation", map[string]string{"AssociationId": id}, nil)
+		return r.Exec(&wire.DeleteAssociationInput{AssociationId: &id})
 	})
 }

@@ -40,7 +40,10 @@ func listPage(own ui.Value, actions []ui.Action, body ...ui.Component) *ui.Page 
 		Actions: actions, Body: body}
 }
 
-func pageToken(r *page.Request) *string { return service.Optional(r.Value("after")) }
+// nameCharacters may be in the names of documents and associations, besides letters and digits.
+const nameCharacters = "_-."
+
+func pageToken(r *page.Request) *string { return r.Optional("after") }
 
 // paged returns one of the API's pages, with a link to the next.
 func paged(r *page.Request, t ui.Table, next *string) ui.Section {
@@ -69,7 +72,7 @@ func status(text *string) ui.Value {
 func commandLink(id string) ui.Value { return ui.Link(id, page.URL("/commands/detail", "id", id)) }
 
 func listCommands(r *page.Request) (*ui.Page, error) {
-	out, err := page.Wire[wire.ListCommandsOutput](r, "ssm:ListCommands", &wire.ListCommandsInput{NextToken: pageToken(r)})
+	out, err := r.Call[wire.ListCommandsOutput](&wire.ListCommandsInput{NextToken: pageToken(r)})
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +98,7 @@ func run(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	out, err := page.Wire[wire.SendCommandOutput](r, "ssm:SendCommand", &wire.SendCommandInput{DocumentName: &o.document,
+	out, err := r.Call[wire.SendCommandOutput](&wire.SendCommandInput{DocumentName: &o.document,
 		Parameters: o.parameters, Targets: o.targets, Comment: new(r.Value("Comment"))})
 	if err != nil {
 		return page.Outcome{}, err
@@ -116,11 +119,11 @@ func parameterBox(parameters map[string][]string) ui.Section {
 
 func showCommand(r *page.Request) (*ui.Page, error) {
 	id := r.Value("id")
-	found, err := page.Wire[wire.ListCommandsOutput](r, "ssm:ListCommands", &wire.ListCommandsInput{CommandId: &id})
+	found, err := r.Call[wire.ListCommandsOutput](&wire.ListCommandsInput{CommandId: &id})
 	if err != nil {
 		return nil, err
 	}
-	out, err := page.Wire[wire.ListCommandInvocationsOutput](r, "ssm:ListCommandInvocations",
+	out, err := r.Call[wire.ListCommandInvocationsOutput](
 		&wire.ListCommandInvocationsInput{CommandId: &id, NextToken: pageToken(r)})
 	if err != nil {
 		return nil, err
@@ -145,12 +148,12 @@ func showCommand(r *page.Request) (*ui.Page, error) {
 func cancel(r *page.Request) (page.Outcome, error) {
 	id := r.Value("id")
 	return page.Done(commandLink(id).URL, "Asked the instances to stop the command."),
-		r.JSON("ssm:CancelCommand", map[string]string{"CommandId": id}, nil)
+		r.Exec(&wire.CancelCommandInput{CommandId: &id})
 }
 
 func showOutput(r *page.Request) (*ui.Page, error) {
 	id, instance := r.Value("id"), r.Value("instance")
-	found, err := page.Wire[wire.ListCommandInvocationsOutput](r, "ssm:ListCommandInvocations",
+	found, err := r.Call[wire.ListCommandInvocationsOutput](
 		&wire.ListCommandInvocationsInput{CommandId: &id, InstanceId: &instance, Details: new(true)})
 	if err != nil || len(found.CommandInvocations) == 0 {
 		return nil, cmp.Or(err, page.ErrNotFound)
@@ -158,7 +161,7 @@ func showOutput(r *page.Request) (*ui.Page, error) {
 	v := found.CommandInvocations[0]
 	p := &ui.Page{Title: "Output of " + instance, Parent: commandLink(id), Status: status(v.StatusDetails), Live: true}
 	for _, step := range v.CommandPlugins {
-		out, err := page.Wire[wire.GetCommandInvocationOutput](r, "ssm:GetCommandInvocation",
+		out, err := r.Call[wire.GetCommandInvocationOutput](
 			&wire.GetCommandInvocationInput{CommandId: &id, InstanceId: &instance, PluginName: step.Name})
 		if err != nil {
 			return nil, err
@@ -176,11 +179,9 @@ func showOutput(r *page.Request) (*ui.Page, error) {
 	return p, nil
 }
 
-// confirmation returns the form of a destructive action on the selected rows.
-func confirmation(r *page.Request, parent ui.Value, verb, permission, effect string) (*ui.Page, error) {
+// confirmSelected returns c for the selected rows.
+func confirmSelected(r *page.Request, c ui.Confirmation) (*ui.Page, error) {
 	ids, err := r.IDs()
-	n := ui.Notice{Tone: ui.Bad, Title: effect,
-		Items: service.Convert(ids, func(id *string) ui.Value { return ui.Mono(*id) })}
-	return &ui.Page{Title: verb + " " + strings.ToLower(parent.Text) + "?", Parent: parent, Body: []ui.Component{n},
-		Form: &ui.Form{Submit: verb, Danger: true, Permission: permission}}, err
+	c.Items = service.Convert(ids, func(id *string) ui.Value { return ui.Mono(*id) })
+	return c.Page(), err
 }

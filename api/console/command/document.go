@@ -5,6 +5,7 @@ import (
 
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
+	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
 	"eucad/api/query"
 	"eucad/api/ssm/wire"
@@ -32,7 +33,7 @@ func documentLink(name string) ui.Value    { return ui.Link(name, documentURL("d
 func isBuiltIn(owner *string) bool         { return *owner == "Amazon" }
 
 func listDocuments(r *page.Request) (*ui.Page, error) {
-	out, err := page.Wire[wire.ListDocumentsOutput](r, "ssm:ListDocuments",
+	out, err := r.Call[wire.ListDocumentsOutput](
 		&wire.ListDocumentsInput{NextToken: pageToken(r)})
 	if err != nil {
 		return nil, err
@@ -46,8 +47,8 @@ func listDocuments(r *page.Request) (*ui.Page, error) {
 }
 
 func describeDocument(r *page.Request, name string) (*wire.DocumentDescription, error) {
-	out, err := page.Wire[wire.DescribeDocumentOutput](r, "ssm:DescribeDocument", &wire.DescribeDocumentInput{Name: &name})
-	return query.Val(out).Document, err
+	out, err := r.Call[wire.DescribeDocumentOutput](&wire.DescribeDocumentInput{Name: &name})
+	return out.Document, err
 }
 
 // readDocument returns the default version of the document that the URL names, in its own format.
@@ -56,9 +57,9 @@ func readDocument(r *page.Request) (_ *wire.DocumentDescription, content string,
 	if err != nil {
 		return nil, "", err
 	}
-	out, err := page.Wire[wire.GetDocumentOutput](r, "ssm:GetDocument",
+	out, err := r.Call[wire.GetDocumentOutput](
 		&wire.GetDocumentInput{Name: d.Name, DocumentFormat: d.DocumentFormat})
-	return d, query.Val(query.Val(out).Content), err
+	return d, query.Val(out.Content), err
 }
 
 func showDocument(r *page.Request) (*ui.Page, error) {
@@ -80,14 +81,6 @@ func contentField(text string) ui.Field {
 		Help: "JSON or YAML.", Causes: []string{"DocumentContent", "SchemaVersion", "MaxDocumentSize"}}
 }
 
-func documentInput(r *page.Request, name string) map[string]string {
-	in := map[string]string{"Name": name, "Content": r.Text("Content"), "DocumentFormat": "YAML"}
-	if strings.HasPrefix(strings.TrimSpace(in["Content"]), "{") {
-		in["DocumentFormat"] = "JSON"
-	}
-	return in
-}
-
 func createDocumentForm(*page.Request) (*ui.Page, error) {
 	return &ui.Page{Title: "Create document", Parent: documents,
 		Form: &ui.Form{Submit: "Create", Permission: "ssm:CreateDocument", Fields: []ui.Field{
@@ -97,9 +90,19 @@ func createDocumentForm(*page.Request) (*ui.Page, error) {
 }
 
 func createDocument(r *page.Request) (page.Outcome, error) {
-	in := documentInput(r, r.Value("Name"))
-	in["DocumentType"] = r.Value("DocumentType")
-	return page.Done(documentLink(in["Name"]).URL, "Created the document."), r.JSON("ssm:CreateDocument", in, nil)
+	if err := textfield.CheckName(r, "Name", nameCharacters); err != nil {
+		return page.Outcome{}, err
+	}
+	in := &wire.CreateDocumentInput{Content: new(r.Text("Content")), DocumentFormat: postedFormat(r)}
+	return page.Done(documentLink(r.Value("Name")).URL, "Created the document."),
+		r.Exec(r.Bind(in, "Name", "DocumentType"))
+}
+
+func postedFormat(r *page.Request) *string {
+	if strings.HasPrefix(r.Value("Content"), "{") {
+		return new("JSON")
+	}
+	return new("YAML")
 }
 
 func editDocumentForm(r *page.Request) (*ui.Page, error) {
@@ -113,26 +116,27 @@ func editDocumentForm(r *page.Request) (*ui.Page, error) {
 }
 
 func editDocument(r *page.Request) (page.Outcome, error) {
-	var out struct {
-		DocumentDescription struct{ Name, DocumentVersion string }
-	}
-	if err := r.JSON("ssm:UpdateDocument", documentInput(r, r.Value("id")), &out); err != nil {
+	name := r.Value("id")
+	out, err := r.Call[wire.UpdateDocumentOutput](
+		&wire.UpdateDocumentInput{Name: &name, Content: new(r.Text("Content")), DocumentFormat: postedFormat(r)})
+	if err != nil {
 		return page.Outcome{}, err
 	}
-	d := out.DocumentDescription
-	if err := r.JSON("ssm:UpdateDocumentDefaultVersion", d, nil); err != nil {
-		return page.Partly(documentLink(d.Name).URL, "Saved a version, but could not make it the default.", err), nil
+	version := out.DocumentDescription.DocumentVersion
+	if err := r.Exec(&wire.UpdateDocumentDefaultVersionInput{Name: &name, DocumentVersion: version}); err != nil {
+		return page.Partly(documentLink(name).URL, "Saved a version, but could not make it the default.", err), nil
 	}
-	return page.Done(documentLink(d.Name).URL, "Saved version %s.", d.DocumentVersion), nil
+	return page.Done(documentLink(name).URL, "Saved version %s.", *version), nil
 }
 
 func deleteDocumentsForm(r *page.Request) (*ui.Page, error) {
-	return confirmation(r, documents, "Delete", "ssm:DeleteDocument",
-		"This deletes all versions of these documents. Their associations will fail.")
+	return confirmSelected(r, ui.Confirmation{Verb: "Delete", What: "documents", Parent: documents,
+		Permission: "ssm:DeleteDocument",
+Lead: "This deletes all versions of these documents. Their associations will fail."})
 }
 
 func deleteDocuments(r *page.Request) (page.Outcome, error) {
 	return r.Each(documents.URL, "Deleted", func(name string) error {
-		return r.JSON("ssm:DeleteDocument", map[string]string{"Name": name}, nil)
+		return r.Exec(&wire.DeleteDocumentInput{Name: &name})
 	})
 }

@@ -30,7 +30,7 @@ func orderFields(r *page.Request, o order) []ui.Field {
 	name := cmp.Or(r.Value("DocumentName"), o.document, "AWS-RunShellScript")
 	document := ui.Field{Name: "DocumentName", Label: "Document", Value: name, Required: true,
 		Causes: []string{"InvalidDocument"}}
-	if all, err := page.Wire[wire.ListDocumentsOutput](r, "ssm:ListDocuments", &wire.ListDocumentsInput{
+	if all, err := r.Call[wire.ListDocumentsOutput](&wire.ListDocumentsInput{
 		Filters: []wire.DocumentKeyValuesFilter{{Key: new("DocumentType"), Values: []string{"Command"}}}}); err == nil {
 		for _, d := range all.DocumentIdentifiers {
 			document.Options = append(document.Options, ui.Options(*d.Name)...)

@@ -8,6 +8,7 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
+	"eucad/api/events/wire"
 )
 
 const root = "/event-rules"
@@ -19,8 +20,8 @@ func Register(o page.Router) {
 	o.Page(root+"/rule", owned.Mark(ruleDetail))
 	o.Form(root+"/create", createForm, create)
 	o.Form(root+"/edit", owned.Mark(editForm), edit)
-	o.Action(root+"/enable", setState("events:EnableRule", "Enabled"))
-	o.Action(root+"/disable", setState("events:DisableRule", "Disabled"))
+	o.Action(root+"/enable", enable)
+	o.Action(root+"/disable", disable)
 	o.Form(root+"/delete", owned.Mark(deleteForm), remove)
 	o.Form(root+"/add-target", owned.Mark(targetForm), addTarget)
 	o.Form(root+"/edit-target", owned.Mark(editTargetForm), editTarget)
@@ -36,19 +37,10 @@ func Register(o page.Router) {
 
 var parent = ui.Link("Event rules", root)
 
-const defaultBus = "default"
-
-type input = map[string]any
-
-// filled adds the form's fields that are not empty to in.
-func filled(r *page.Request, in input, fields ...string) input {
-	for _, name := range fields {
-		if r.Value(name) != "" {
-			in[name] = r.Value(name)
-		}
-	}
-	return in
-}
+const (
+	defaultBus     = "default"
+	nameCharacters = ".-_" // besides letters and digits
+)
 
 // split returns the names in the ARN of a rule or a bus.
 func split(arn string) (bus, rule string) {
@@ -73,7 +65,8 @@ func physicalID(_ *page.Request, arn string) string {
 	return bus + "|" + rule
 }
 
-func link(arn string) ui.Value {
+// Link returns a link to the rule or the bus that has an ARN.
+func Link(arn string) ui.Value {
 	bus, rule := split(arn)
 	if rule == "" {
 		return ui.Link(bus, page.URL(root+"/bus", "name", arn))
@@ -82,42 +75,35 @@ func link(arn string) ui.Value {
 }
 
 // current returns the link to the rule or bus of the request.
-func current(r *page.Request) ui.Value { return link(r.Value("name")) }
+func current(r *page.Request) ui.Value { return Link(r.Value("name")) }
 
 func button(r *page.Request, label, path, permission string) ui.Action {
 	return r.Action(label, page.URL(root+path, "name", r.Value("name")), permission)
 }
 
 var tagEditor = tagform.Editor{
-	Path: root, Link: link, AddAction: "events:TagResource", RemoveAction: "events:UntagResource",
-	AddInput:    func(arn string, t tagform.Tag) any { return input{"ResourceARN": arn, "Tags": []tagform.Tag{t}} },
-	RemoveInput: func(arn, key string) any { return input{"ResourceARN": arn, "TagKeys": []string{key}} },
+	Path: root, Link: Link, AddAction: "events:TagResource", RemoveAction: "events:UntagResource",
+	AddInput: func(arn string, t tagform.Tag) any {
+		return &wire.TagResourceInput{ResourceARN: &arn, Tags: []wire.Tag{{Key: &t.Key, Value: &t.Value}}}
+	},
+	RemoveInput: func(arn, key string) any { return &wire.UntagResourceInput{ResourceARN: &arn, TagKeys: []string{key}} },
+	Read:        readTags,
+}
+
+func readTags(r *page.Request, arn string) ([]tagform.Tag, error) {
+	out, err := r.Call[wire.ListTagsForResourceOutput](&wire.ListTagsForResourceInput{ResourceARN: &arn})
+	return tagform.From(out.Tags), err
 }
 
 func tags(r *page.Request, arn string) ui.Section {
-	var out struct{ Tags []tagform.Tag }
-	err := r.JSON("events:ListTagsForResource", input{"ResourceARN": arn}, &out)
-	return tagEditor.Section(r, arn, out.Tags, err)
+	all, err := readTags(r, arn)
+	return tagEditor.Section(r, arn, all, err)
 }
 
-// A resource is a rule or a bus.
-type resource struct {
-	Arn, Name, Description, Policy                   string
-	State, EventPattern, ScheduleExpression, RoleArn string
-}
-
-func listAll(r *page.Request, action string, in input) (all []resource, _ error) {
-	for {
-		var out struct {
-			Rules, EventBuses []resource
-			NextToken         string
-		}
-		err := r.JSON(action, in, &out)
-		if all = append(append(all, out.Rules...), out.EventBuses...); err != nil || out.NextToken == "" {
-			return all, err
-		}
-		in["NextToken"] = out.NextToken
-	}
+// names returns those of the request's bus and rule.
+func names(r *page.Request) (bus, rule *string) {
+	b, name := split(r.Value("name"))
+	return &b, &name
 }
 
 // list shows the rules of the default bus, and the other buses.

@@ -73,7 +73,7 @@ func TestCommandPages(t *testing.T) {
 		Fill("Content", `{"schemaVersion": "2.2", "mainSteps": [{"name": "other", "action": "aws:runShellScript"}]}`).
 		Press("Save").Has("Version 2", "other")
 	association := b.Get("/commands/associations").Click("Create association").Fill("Document", "status").Changed().
-		Fill("Targets", "*").Press("Save").Click("Edit").Fill("Schedule", "rate(1 day)").Press("Save").Has("rate(1 day)")
+		Fill("Targets", "*").Press("Create").Click("Edit").Fill("Schedule", "rate(1 day)").Press("Save").Has("rate(1 day)")
 	b.Crawl("/commands")
 	association.Click("Delete").Press("Delete").Has("No associations")
 	document.Click("Delete").Press("Delete")

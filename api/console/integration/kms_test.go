@@ -37,7 +37,7 @@ func TestKeyLifecycle(t *testing.T) {
 	pending.Press("Cancel deletion").Press("Enable")
 	s.Root.JSON("kms:Encrypt", encrypt).OK()
 
-	second := b.Get("/kms-keys/create").Fill("Alias", "shop").Press("Create").Has("Created the key, but not its alias").
+	second := b.Get("/kms-keys/create").Press("Create").
 		Click("Add alias").Fill("Alias", "alias/shop").Press("Save").Refused("Alias", "exists").
 		Check("Move it here from another key", true).Press("Save")
 	s.Root.JSON("kms:Encrypt", encrypt).OK(path.Base(second.URL))

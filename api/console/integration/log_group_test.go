@@ -20,8 +20,8 @@ func TestLogGroups(t *testing.T) {
 		Click("Edit").Fill("KMS key ARN", "none").Press("Save").Refused("KMS key ARN", "").
 		Fill("KMS key ARN", "").Fill("Retention", "0").Press("Save").Has("Never expire").
 		Click("Add metric filter").Fill("Name", "errors").Fill("Namespace", "App").Fill("Metric", "Errors").
-		Fill("Filter pattern", "{").Press("Save").Refused("Filter pattern", "").
-		Fill("Filter pattern", "ERROR").Press("Save").Has("errors ERROR").
+		Fill("Filter pattern", "{").Press("Add").Refused("Filter pattern", "").
+		Fill("Filter pattern", "ERROR").Press("Add").Has("errors ERROR").
 		Click("Add tag").Fill("Key", "team").Fill("Value", "blue").Press("Save").Has("team blue")
 
 	const stream = `"logGroupName": "/app/../web#1", "logStreamName": "i-1"`

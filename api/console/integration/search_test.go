@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"path"
 	"regexp"
+	"strings"
 	"testing"
 
 	"eucad/api/console/consoletest"
@@ -56,7 +58,7 @@ func TestSearch(t *testing.T) {
 
 	limited := s.Login(c.AddUser("limited", s3Only))
 	searchFor(limited, "cafe").Has("Nothing matches", incomplete, "not allowed to list these types: Instance, Image",
-		"Bucket: the tags of 2 were not searched")
+		"need the permission tag:GetResources: Bucket.")
 	searchFor(limited, "photos").Has("photos Bucket")
 
 	other := s.Login(s.Other)
@@ -71,6 +73,48 @@ func TestSearch(t *testing.T) {
 	searchFor(operator, "n1").Has("Found by n1 Node")
 }
 
+func TestSearchFindsOtherServices(t *testing.T) {
+	t.Parallel()
+	s := consoletest.New(t)
+	b := s.Login(s.Root)
+	zone := b.Get("/hosted-zones/create").Fill("Domain name", "example.com").Press("Create")
+	searchFor(b, "shop").Has("Nothing matches") // the later searches start from the cache
+	for _, form := range []string{"/queues/create", "/topics/create", "/event-rules/create-bus", "/log-groups/create",
+		"/commands/documents/create"} {
+		b.Get(form).Fill("Name", "shop").Press("Create")
+	}
+	s.Root.JSON("events:PutRule",
+`{"Name": "shop", "EventBusName": "shop", "EventPattern": "{\"source\": [\"a\"]}"}`).OK()
+	volume := s.Root.Query("ec2:CreateVolume", "AvailabilityZone", "test-1a", "Size", "1").OK().Field("volumeId")
+	arn := func(service, resource string) string {
+		return "arn:aws:" + service + ":test-1:" + s.Root.Account + ":" + resource
+	}
+	arns := []string{arn("sqs", "shop"), arn("sns", "shop"), arn("events", "event-bus/shop"),
+		arn("events", "rule/shop/shop"),
+		arn("logs", "log-group:shop"), arn("ssm", "document/shop"), arn("ec2", "volume/"+volume),
+		"arn:aws:route53:::hostedzone/" + path.Base(zone.URL)}
+	s.Root.JSON("tagging:TagResources", `{"Tags": {"team": "blue"}, "ResourceARNList": ["`+strings.Join(arns,
+		`", "`)+`"]}`).OK()
+	changeRecord := func(action string) {
+		s.Root.REST("route53", http.MethodPost, "/2013-04-01/hostedzone/"+path.Base(zone.URL)+"/rrset",
+			"<ChangeResourceRecordSetsRequest><ChangeBatch><Changes><Change><Action>"+action+"</Action><ResourceRecordSet>"+
+				"<Name>*.www.example.com</Name><Type>A</Type><TTL>60</TTL><ResourceRecords><ResourceRecord>"+
+				"<Value>192.0.2.7</Value></ResourceRecord></ResourceRecords></ResourceRecordSet></Change></Changes>"+
+				"</ChangeBatch></ChangeResourceRecordSetsRequest>").OK()
+	}
+	changeRecord("CREATE")
+	for _, b := range []*consoletest.Browser{b, s.Login(s.ReadOnlyUser())} {
+		searchFor(b, "team=blue").Has("Results: 8", "Queue", "Topic", "Event bus", "Event rule", "Document").
+			Lacks("Not everything")
+		for _, arn := range arns {
+			searchFor(b, arn).Has("Results: 1")
+		}
+		searchFor(b, "192.0.2.7").Has("Results: 1").Click("*.www.example.com").Has("192.0.2.7")
+	}
+	changeRecord("DELETE")
+	searchFor(b, "192.0.2.7").Has("Nothing matches")
+}
+
 func TestSearchNamesItsLimits(t *testing.T) {
 	t.Parallel()
 	s := consoletest.New(t)
@@ -79,7 +123,11 @@ func TestSearchNamesItsLimits(t *testing.T) {
 	}
 	b := s.Login(s.Root)
 	searchFor(b, "/many").Has("the first 200 of 203")
-	searchFor(b, "/many/202").Has("Results: 1", "Parameter: the tags of 2 were not searched")
+	s.Root.JSON("ssm:AddTagsToResource",
+		`{"ResourceType": "Parameter", "ResourceId": "/many/202", "Tags": [{"Key": "team", "Value": "blue"}]}`).OK()
+	for _, b := range []*consoletest.Browser{b, s.Login(s.Root)} {
+		searchFor(b, "team=blue").Has("Results: 1", "/many/202").Lacks("Not everything")
+	}
 }
 
 func TestListsMatchWordsAndIgnoreAccents(t *testing.T) {

@@ -25,7 +25,7 @@ func TestSecrets(t *testing.T) {
 	s.Login(s.ReadOnlyUser()).Get(p.URL).Disabled("Edit", "Delete", "Add tag", "Show AWSCURRENT")
 	s.Login(s.Other).Get(p.URL).Is(http.StatusNotFound)
 	p.Click("Delete").Fill("Recovery window in days", "3").Press("Delete").Refused("Recovery window in days", "").
-		Fill("Recovery window in days", "7").Press("Delete").Has("Scheduled for deletion", "in 7 days").
+		Fill("Recovery window in days", "7").Press("Delete").Has("Scheduled for deletion", "will be deleted on").
 		Press("Cancel deletion").Press("Show AWSCURRENT").Has("hunter2")
 }
 
@@ -58,7 +58,7 @@ func TestResubmittedSecretKeepsPreviousValue(t *testing.T) {
 	form := s.Login(s.Root).Get("/secrets/create").Fill("Name", "db").Fill("Value", "hunter1").Press("Create").
 		Click("Edit").Fill("Value", "hunter2")
 	form.Press("Save")
-	form.Press("Save").Has("already been saved")
+	form.Press("Save").Has("Nothing was saved")
 	s.Root.JSON("secretsmanager:GetSecretValue", `{"SecretId": "db"}`).OK("hunter2")
 	s.Root.JSON("secretsmanager:GetSecretValue", `{"SecretId": "db", "VersionStage": "AWSPREVIOUS"}`).OK("hunter1")
 }

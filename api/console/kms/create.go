@@ -2,9 +2,11 @@ package kms
 
 import (
 	"cmp"
+	"slices"
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/kms/wire"
 )
 
 var descriptionField = ui.Field{Name: "Description", Label: "Description"}
@@ -25,16 +27,44 @@ func createForm(r *page.Request) (*ui.Page, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	var out struct{ KeyMetadata key }
-	in := input{"Description": r.Value("Description"), "KeyUsage": r.Value("KeyUsage"), "KeySpec": r.Value("KeySpec")}
-	if err := r.JSON("kms:CreateKey", in, &out); err != nil {
+	alias, err := freeAlias(r)
+	if err != nil {
 		return page.Outcome{}, err
 	}
-	id := out.KeyMetadata.ID
-	if r.Value(aliasField.Name) != "" {
-		if err := pointAlias(r, "kms:CreateAlias", id); err != nil {
+	out, err := r.Call[wire.CreateKeyOutput](r.Bind(&wire.CreateKeyInput{}, "Description", "KeyUsage", "KeySpec"))
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	id := *out.KeyMetadata.KeyId
+	if alias != "" {
+		if err := r.Exec(&wire.CreateAliasInput{AliasName: &alias, TargetKeyId: &id}); err != nil {
 			return page.Partly(Link(id).URL, "Created the key, but not its alias.", err), nil
 		}
 	}
 	return page.Done(Link(id).URL, "Created the key."), nil
+}
+
+// freeAlias returns the form's alias, or "" if it has none. The alias is checked before the key exists, because
+// deleting a key takes at least seven days.
+func freeAlias(r *page.Request) (string, error) {
+	if r.Value(aliasField.Name) == "" {
+		return "", nil
+	}
+	name, err := postedAlias(r)
+	if err != nil {
+		return "", err
+	}
+	if !r.May("kms:CreateAlias") {
+		return "", page.Invalid(aliasField.Name, "An alias needs the permission kms:CreateAlias. Leave this empty.")
+	}
+	aliases, err := allAliases(r)
+	taken := slices.ContainsFunc(aliases, func(a wire.AliasListEntry) bool { return *a.AliasName == name })
+	if ui.Denied(err) {
+		_, err = describe(r, name)
+		taken, err = err == nil, nil
+	}
+	if taken {
+		return "", page.Invalid(aliasField.Name, "The alias %s already exists.", name)
+	}
+	return name, err
 }

@@ -9,20 +9,20 @@ import (
 	"eucad/api/console/cache"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/kms/wire"
+	"eucad/api/query"
 )
 
-type grant struct {
-	ID                     string `json:"GrantId"`
-	Name, GranteePrincipal string
-	Operations             []string
-	Constraints            struct{ EncryptionContextEquals, EncryptionContextSubset map[string]string }
+func listGrants(k *key, id *string) ([]wire.GrantListEntry, error) {
+	return k.r.All(&wire.ListGrantsInput{KeyId: &k.ID, GrantId: id},
+		func(out *wire.ListGrantsOutput) []wire.GrantListEntry { return out.Grants })
 }
 
-// context shows the encryption context that a grant requires.
-func (g *grant) context() (v ui.Value) {
-	pairs := g.Constraints.EncryptionContextSubset
-	if exact := g.Constraints.EncryptionContextEquals; exact != nil {
-		pairs, v.Note = exact, "and no other pairs"
+// requiredContext shows the encryption context that a grant requires.
+func requiredContext(c wire.GrantConstraints) (v ui.Value) {
+	pairs := c.EncryptionContextSubset
+	if c.EncryptionContextEquals != nil {
+		pairs, v.Note = c.EncryptionContextEquals, "and no other pairs"
 	}
 	for _, key := range slices.Sorted(maps.Keys(pairs)) {
 		v.Items = append(v.Items, ui.Text(key+"="+pairs[key]))
@@ -32,19 +32,21 @@ func (g *grant) context() (v ui.Value) {
 
 func grantSection(k *key) ui.Section {
 	r := k.r
-	if err := r.JSON("kms:ListGrants", input{"KeyId": k.ID, "Limit": 1}, nil); err != nil { // the key's policy decides
+	// The key's policy decides, and can change while the grants are cached.
+	if err := r.Exec(&wire.ListGrantsInput{KeyId: &k.ID, Limit: new(int64(1))}); err != nil {
 		return ui.Box("Grants", ui.Failed(err))
 	}
 	t := ui.Table{Label: "Grants", Columns: []string{"Grantee", "Operations", "Encryption context", ""},
 		Empty: ui.Empty{Text: "No grants. A grant lets a user, role or account use the key without a change of policy."}}
 	read := func(rows *page.Rows) error {
-		grants, err := page.Items(r, page.Collection[grant]{Name: "grants of " + k.ID, Table: "kms_grant",
-			Key:  func(x *grant) (id, order string) { return x.ID, "" },
-			List: func([]string) ([]grant, error) { return collect[grant](r, "kms:ListGrants", input{"KeyId": k.ID}) }})
+		grants, err := page.Items(r, page.Collection[wire.GrantListEntry]{Name: "grants of " + k.ID, Table: "kms_grant",
+			Key:  func(x *wire.GrantListEntry) (id, order string) { return *x.GrantId, "" },
+			List: func([]string) ([]wire.GrantListEntry, error) { return listGrants(k, nil) }})
 		for _, g := range grants {
-			revoke := k.button("Revoke", "/grants/revoke", "kms:RevokeGrant", "grant", g.ID)
-			rows.Add(g.ID, ui.Value{Text: g.GranteePrincipal, Note: g.Name, Keywords: g.ID},
-				ui.Text(strings.Join(g.Operations, ", ")), g.context(), ui.Buttons(revoke.As(ui.Danger)))
+			revoke := k.button("Revoke", "/grants/revoke", "kms:RevokeGrant", "grant", *g.GrantId)
+			rows.Add(*g.GrantId, ui.Value{Text: query.Val(g.GranteePrincipal), Note: query.Val(g.Name), Keywords: *g.GrantId},
+				ui.Text(strings.Join(g.Operations, ", ")), requiredContext(query.Val(g.Constraints)),
+				ui.Buttons(revoke.As(ui.Danger)))
 		}
 		return err
 	}
@@ -69,23 +71,20 @@ func createGrant(r *page.Request) (page.Outcome, error) {
 	if len(r.Values("Operations")) == 0 {
 		return page.Outcome{}, page.Invalid("Operations", "Choose at least one operation.")
 	}
-	in := input{"GranteePrincipal": r.Value("GranteePrincipal"), "Operations": r.Values("Operations")}
-	if name := r.Value("Name"); name != "" {
-		in["Name"] = name
-	}
-	return change(r, "kms:CreateGrant", in, "Created the grant.")
+	in := &wire.CreateGrantInput{KeyId: keyID(r), Operations: r.Values("Operations")}
+	return change(r, r.Bind(in, "GranteePrincipal", "Name"), "Created the grant.")
 }
 
 func revokeForm(k *key) (*ui.Page, error) {
-	grants, err := collect[grant](k.r, "kms:ListGrants", input{"KeyId": k.ID, "GrantId": k.r.Value("grant")})
+	grants, err := listGrants(k, new(k.r.Value("grant")))
 	if err != nil || len(grants) == 0 {
 		return nil, cmp.Or(err, page.ErrNotFound)
 	}
-	return k.form("Revoke the grant?", grants[0].GranteePrincipal+" loses these operations at once, unless a policy "+
-		"or another grant allows them: "+strings.Join(grants[0].Operations, ", ")+".",
-		ui.Form{Submit: "Revoke", Danger: true, Permission: "kms:RevokeGrant"}), nil
+	return k.confirm(ui.Confirmation{Verb: "Revoke", What: "the grant", Permission: "kms:RevokeGrant",
+		Effect: query.Val(grants[0].GranteePrincipal) + " loses these operations at once, unless a policy " +
+			"or another grant allows them: " + strings.Join(grants[0].Operations, ", ") + "."}), nil
 }
 
 func revokeGrant(r *page.Request) (page.Outcome, error) {
-	return change(r, "kms:RevokeGrant", input{"GrantId": r.Value("grant")}, "Revoked the grant.")
+	return change(r, &wire.RevokeGrantInput{KeyId: keyID(r), GrantId: r.Optional("grant")}, "Revoked the grant.")
 }

@@ -6,12 +6,12 @@ package kms
 import (
 	"cmp"
 	"net/url"
-	"slices"
-	"time"
 
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/kms/wire"
+	"eucad/api/query"
 )
 
 // Register adds the pages.
@@ -22,13 +22,13 @@ func Register(o page.Router) {
 	o.Form("/kms-keys/create", createForm, create)
 	o.Page(one, owned.Mark(withKey(detail)))
 	o.Form(one+"/edit", owned.Mark(withKey(editForm)), edit)
-	o.Action(one+"/enable", simply("kms:EnableKey", "Enabled the key."))
-	o.Form(one+"/disable", owned.Mark(withKey(disableForm)), simply("kms:DisableKey", "Disabled the key."))
+	o.Action(one+"/enable", enable)
+	o.Form(one+"/disable", owned.Mark(withKey(disableForm)), disable)
 	o.Form(one+"/delete", owned.Mark(withKey(deleteForm)), scheduleDeletion)
-	o.Action(one+"/restore", simply("kms:CancelKeyDeletion", "Cancelled the deletion. Enable the key to use it again."))
+	o.Action(one+"/restore", cancelDeletion)
 	o.Form(one+"/policy", owned.Mark(withKey(policyForm)), putPolicy)
 	o.Form(one+"/rotation", owned.Mark(withKey(rotationForm)), setRotation)
-	o.Form(one+"/rotate", withKey(rotateForm), simply("kms:RotateKeyOnDemand", "Rotated the key."))
+	o.Form(one+"/rotate", withKey(rotateForm), rotate)
 	o.Form(one+"/aliases/create", withKey(aliasForm), addAlias)
 	o.Form(one+"/aliases/delete", withKey(deleteAliasForm), deleteAlias)
 	o.Form(one+"/grants/create", withKey(grantForm), createGrant)
@@ -38,38 +38,22 @@ func Register(o page.Router) {
 
 var parent = ui.Link("KMS keys", "/kms-keys")
 
-type input = map[string]any
-
 // A key is a key's metadata as one request sees it.
 type key struct {
-	ID                            string `json:"KeyId"`
-	Account                       string `json:"AWSAccountId"`
-	ARN, Description              string
-	KeyManager, KeySpec, KeyUsage string
-	KeyState                      string
-	CreationDate, DeletionDate    date
+	wire.KeyMetadata
+	ID string // the ARN of another account's key
 
 	r      *page.Request
 	grants func(action string) bool // see permission
-}
-
-// A date is in seconds since 1970.
-type date float64
-
-func (d date) value() ui.Value {
-	if d == 0 {
-		return ui.Value{}
-	}
-	return ui.Time(time.Unix(int64(d), 0))
 }
 
 // Link returns a link to the key that an ID, an alias or an ARN names.
 func Link(id string) ui.Value { return ui.Link(id, parent.URL+"/"+url.PathEscape(id)) }
 
 func describe(r *page.Request, id string) (*key, error) {
-	out := struct{ KeyMetadata key }{key{r: r}}
-	err := r.JSON("kms:DescribeKey", input{"KeyId": id}, &out)
-	return &out.KeyMetadata, err
+	out, err := r.Call[wire.DescribeKeyOutput](&wire.DescribeKeyInput{KeyId: &id})
+	m := query.Val(out.KeyMetadata)
+	return &key{KeyMetadata: m, ID: query.Val(m.KeyId), r: r}, err
 }
 
 // withKey returns the Builder of a page about the key in the URL.
@@ -79,21 +63,34 @@ func withKey(build func(*key) (*ui.Page, error)) page.Builder {
 		if err != nil {
 			return nil, err
 		}
-		if k.Account != r.Session.Viewer.Account { // only its ARN names another account's key
-			k.ID = k.ARN
+		if *k.AWSAccountId != r.Session.Viewer.Account { // only its ARN names another account's key
+			k.ID = *k.Arn
 		}
 		return build(k)
 	}
 }
 
-func (k *key) managed() bool { return k.KeyManager == "AWS" }
+func (k *key) managed() bool { return query.Val(k.KeyManager) == "AWS" }
 
 func (k *key) state() ui.Value {
-	if k.KeyState == "PendingDeletion" {
+	if query.Val(k.KeyState) == "PendingDeletion" {
 		return ui.Badge("Pending deletion", ui.Bad)
 	}
-	return ui.State(k.KeyState)
+	return ui.State(query.Val(k.KeyState))
 }
+
+func (k *key) spec() ui.Value {
+	return ui.Value{Text: query.Val(k.KeySpec), Note: findUsage(query.Val(k.KeyUsage)).label}
+}
+
+// confirm returns a page below the key's that asks before c.Permission is called.
+func (k *key) confirm(c ui.Confirmation) *ui.Page {
+	c.Parent, c.Permission = Link(k.ID), k.permission(c.Permission)
+	return c.Page()
+}
+
+// keyID returns that of the key in the URL.
+func keyID(r *page.Request) *string { return new(r.PathValue("id")) }
 
 // permission returns action for a button or a form, or "" if the key's policy may allow it by itself.
 func (k *key) permission(action string) string {
@@ -102,7 +99,7 @@ func (k *key) permission(action string) string {
 	}
 	if k.grants == nil {
 		document, _ := k.policy() // one that the user cannot read may allow anything
-		k.grants = k.r.Grants(document, cmp.Or(k.ARN, k.ID))
+		k.grants = k.r.Grants(document, cmp.Or(query.Val(k.Arn), k.ID))
 	}
 	if k.grants(action) {
 		return ""
@@ -125,28 +122,7 @@ func (k *key) form(title, intro string, f ui.Form) *ui.Page {
 	return &ui.Page{Title: title, Parent: Link(k.ID), Intro: intro, Form: &f}
 }
 
-// change calls an action on the key in the URL, and returns to its page.
-func change(r *page.Request, action string, in input, done string) (page.Outcome, error) {
-	in["KeyId"] = r.PathValue("id")
-	return page.Done(Link(r.PathValue("id")).URL, "%s", done), r.JSON(action, in, nil)
-}
-
-// simply returns the Submitter of an action that takes only the key.
-func simply(action, done string) page.Submitter {
-	return func(r *page.Request) (page.Outcome, error) { return change(r, action, input{}, done) }
-}
-
-// collect returns the items on all pages of a list. Quotas bound their number.
-func collect[T any](r *page.Request, action string, in input) (all []T, err error) {
-	for {
-		var out struct {
-			Keys, Aliases, Grants, Rotations, Tags []T // an action has one of them
-			NextMarker                             string
-		}
-		err = r.JSON(action, in, &out)
-		all = append(all, slices.Concat(out.Keys, out.Aliases, out.Grants, out.Rotations, out.Tags)...)
-		if in["Marker"] = out.NextMarker; err != nil || out.NextMarker == "" {
-			return all, err
-		}
-	}
+// change calls an action, and returns to the page of the key in the URL.
+func change(r *page.Request, in any, done string) (page.Outcome, error) {
+	return page.Done(Link(r.PathValue("id")).URL, "%s", done), r.Exec(in)
 }

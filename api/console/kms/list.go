@@ -9,6 +9,8 @@ import (
 	"eucad/api/console/cache"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/kms/wire"
+	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/store/base/fold"
 )
@@ -18,8 +20,7 @@ const maxDescribed = 200
 
 // An Entry is a key in the account's list.
 type Entry struct {
-	ID      string `json:"KeyId"`
-	ARN     string `json:"KeyArn"`
+	ID, ARN string
 	Aliases []string
 }
 
@@ -35,15 +36,22 @@ func (e Entry) Link() ui.Value {
 // Keys returns the account's keys. If only their aliases cannot be read, it returns the keys with that error.
 func Keys(r *page.Request) ([]Entry, error) {
 	keys, err := page.Items(r, page.Collection[Entry]{Name: "KMS keys", Table: "kms_key",
-		Key:  func(x *Entry) (id, order string) { return x.ID, "" },
-		List: func([]string) ([]Entry, error) { return collect[Entry](r, "kms:ListKeys", input{"Limit": 1000}) }})
+		Key: func(x *Entry) (id, order string) { return x.ID, "" },
+		List: func([]string) ([]Entry, error) {
+			return r.All(&wire.ListKeysInput{Limit: new(int64(1000))}, func(out *wire.ListKeysOutput) []Entry {
+				return service.Convert(out.Keys, func(k *wire.KeyListEntry) Entry {
+					return Entry{ID: *k.KeyId, ARN: *k.KeyArn}
+				})
+			})
+		}})
 	if err != nil {
 		return nil, err
 	}
 	aliases, err := allAliases(r)
 	byKey := map[string][]string{}
 	for _, a := range aliases {
-		byKey[a.Key] = append(byKey[a.Key], a.AliasName)
+		id := query.Val(a.TargetKeyId)
+		byKey[id] = append(byKey[id], *a.AliasName)
 	}
 	for n := range keys {
 		keys[n].Aliases = byKey[keys[n].ID]
@@ -110,6 +118,6 @@ func cells(r *page.Request, id string) []ui.Value {
 	if err != nil { // each key has its own policy
 		state = ui.Badge(ui.Failed(err).Title, ui.Warning)
 	}
-	return []ui.Value{state, ui.Text(managers[k.KeyManager]), {Text: k.KeySpec, Note: findUsage(k.KeyUsage).label},
-		ui.Text(k.Description), k.CreationDate.value()}
+	return []ui.Value{state, ui.Text(managers[query.Val(k.KeyManager)]), k.spec(),
+		ui.Text(query.Val(k.Description)), ui.Time(query.Val(k.CreationDate))}
 }

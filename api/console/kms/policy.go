@@ -4,12 +4,13 @@ import (
 	"eucad/api/console/iam/entity"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/kms/wire"
+	"eucad/api/query"
 )
 
 func (k *key) policy() (string, error) {
-	var out struct{ Policy string }
-	err := k.r.JSON("kms:GetKeyPolicy", input{"KeyId": k.ID}, &out)
-	return out.Policy, err
+	out, err := k.r.Call[wire.GetKeyPolicyOutput](&wire.GetKeyPolicyInput{KeyId: &k.ID})
+	return query.Val(out.Policy), err
 }
 
 func policySection(k *key) ui.Section {
@@ -29,5 +30,5 @@ func policyForm(k *key) (*ui.Page, error) {
 }
 
 func putPolicy(r *page.Request) (page.Outcome, error) {
-	return change(r, "kms:PutKeyPolicy", input{"Policy": r.Text("PolicyDocument")}, "Saved the policy.")
+	return change(r, &wire.PutKeyPolicyInput{KeyId: keyID(r), Policy: new(r.Text("PolicyDocument"))}, "Saved the policy.")
 }

@@ -30,12 +30,14 @@ func findUsage(name string) usage {
 	return usage{}
 }
 
-func (k *key) asymmetric() bool { return k.KeySpec != symmetric && k.KeyUsage != "GENERATE_VERIFY_MAC" }
+func (k *key) asymmetric() bool {
+	return *k.KeySpec != symmetric && *k.KeyUsage != "GENERATE_VERIFY_MAC"
+}
 
 // operations returns those that a grant on the key can allow.
 func (k *key) operations() []string {
-	all := slices.Clone(findUsage(k.KeyUsage).operations)
-	if k.KeySpec == symmetric {
+	all := slices.Clone(findUsage(*k.KeyUsage).operations)
+	if *k.KeySpec == symmetric {
 		all = append(all, "GenerateDataKey", "GenerateDataKeyWithoutPlaintext", "GenerateDataKeyPair",
 			"GenerateDataKeyPairWithoutPlaintext")
 	} else if k.asymmetric() {

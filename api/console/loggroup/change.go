@@ -4,15 +4,15 @@ import (
 	"strconv"
 
 	"eucad/api/console/page"
+	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
 	"eucad/api/logs/wire"
 	"eucad/api/query"
 )
 
-// change calls an action on the group that the URL names, and returns to its page.
-func change(r *page.Request, action string, in input, done string) (page.Outcome, error) {
-	in["logGroupName"] = r.Value("name")
-	return page.Done(url(r, "detail"), "%s", done), r.JSON(action, in, nil)
+// change calls an action, and returns to the page of the group that the URL names.
+func change(r *page.Request, in any, done string) (page.Outcome, error) {
+	return page.Done(url(r, "detail"), "%s", done), r.Exec(in)
 }
 
 func settings(g *wire.LogGroup) []ui.Field {
@@ -38,10 +38,12 @@ func createForm(*page.Request) (*ui.Page, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
+	if err := textfield.CheckName(r, "logGroupName", "_-/.#"); err != nil {
+		return page.Outcome{}, err
+	}
 	name := r.Value("logGroupName")
-	err := r.JSON("logs:CreateLogGroup", input{"logGroupName": name, "kmsKeyId": r.Value("kmsKeyId"),
-		"deletionProtectionEnabled": r.Value("protected") == "true"}, nil)
-	if err != nil {
+	if err := r.Exec(&wire.CreateLogGroupInput{LogGroupName: &name, KmsKeyId: r.Optional("kmsKeyId"),
+		DeletionProtectionEnabled: new(r.Checked("protected"))}); err != nil {
 		return page.Outcome{}, err
 	}
 	if err := saveRetention(r, name, 0); err != nil {
@@ -57,9 +59,9 @@ func saveRetention(r *page.Request, name string, old int64) error {
 	case days == old:
 		return nil
 	case days == 0:
-		return r.JSON("logs:DeleteRetentionPolicy", input{"logGroupName": name}, nil)
+		return r.Exec(&wire.DeleteRetentionPolicyInput{LogGroupName: &name})
 	default:
-		return r.JSON("logs:PutRetentionPolicy", input{"logGroupName": name, "retentionInDays": days}, nil)
+		return r.Exec(&wire.PutRetentionPolicyInput{LogGroupName: &name, RetentionInDays: &days})
 	}
 }
 
@@ -82,13 +84,12 @@ func edit(r *page.Request) (page.Outcome, error) {
 	switch key := r.Value("kmsKeyId"); key {
 	case query.Val(g.KmsKeyId):
 	case "":
-		err = r.JSON("logs:DisassociateKmsKey", input{"logGroupName": name}, nil)
+		err = r.Exec(&wire.DisassociateKmsKeyInput{LogGroupName: &name})
 	default:
-		err = r.JSON("logs:AssociateKmsKey", input{"logGroupName": name, "kmsKeyId": key}, nil)
+		err = r.Exec(&wire.AssociateKmsKeyInput{LogGroupName: &name, KmsKeyId: &key})
 	}
-	if on := r.Value("protected") == "true"; err == nil && on != *g.DeletionProtectionEnabled {
-		err = r.JSON("logs:PutLogGroupDeletionProtection",
-			input{"logGroupIdentifier": name, "deletionProtectionEnabled": on}, nil)
+	if on := r.Checked("protected"); err == nil && on != *g.DeletionProtectionEnabled {
+		err = r.Exec(&wire.PutLogGroupDeletionProtectionInput{LogGroupIdentifier: &name, DeletionProtectionEnabled: &on})
 	}
 	if err == nil {
 		err = saveRetention(r, name, query.Val(g.RetentionInDays))
@@ -96,25 +97,24 @@ func edit(r *page.Request) (page.Outcome, error) {
 	return page.Done(Link(name).URL, "Saved the log group."), err
 }
 
-func confirm(r *page.Request, what, intro, permission string) (*ui.Page, error) {
-	return &ui.Page{Title: "Delete " + what + "?", Parent: Link(r.Value("name")), Intro: intro,
-		Form: &ui.Form{Submit: "Delete", Danger: true, Permission: permission}}, nil
-}
-
 func deleteForm(r *page.Request) (*ui.Page, error) {
-	return confirm(r, r.Value("name"), "Its streams, events and metric filters are deleted for good.",
-		"logs:DeleteLogGroup")
+	return ui.Confirmation{Verb: "Delete", What: r.Value("name"), Parent: Link(r.Value("name")),
+			Effect: "Its streams, events and metric filters are deleted for good.", Permission: "logs:DeleteLogGroup"}.Page(),
+		nil
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
 	return page.Done(parent.URL, "Deleted the log group."),
-		r.JSON("logs:DeleteLogGroup", input{"logGroupName": r.Value("name")}, nil)
+		r.Exec(&wire.DeleteLogGroupInput{LogGroupName: r.Optional("name")})
 }
 
 func deleteStreamForm(r *page.Request) (*ui.Page, error) {
-	return confirm(r, "the stream "+r.FormValue("stream"), "Its events are deleted for good.", "logs:DeleteLogStream")
+	return ui.Confirmation{Verb: "Delete", What: "the stream " + r.FormValue("stream"), Parent: Link(r.Value("name")),
+		Effect: "Its events are deleted for good.", Permission: "logs:DeleteLogStream"}.Page(), nil
 }
 
 func deleteStream(r *page.Request) (page.Outcome, error) {
-	return change(r, "logs:DeleteLogStream", input{"logStreamName": r.FormValue("stream")}, "Deleted the stream.")
+	return change(r, &wire.DeleteLogStreamInput{LogGroupName: r.Optional("name"),
+		LogStreamName: new(r.FormValue("stream"))},
+		"Deleted the stream.")
 }

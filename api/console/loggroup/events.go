@@ -6,7 +6,6 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/logs/wire"
-	"eucad/api/service"
 )
 
 const eventsPerPage = 100
@@ -20,14 +19,14 @@ func events(r *page.Request) (*ui.Page, error) {
 			{Name: "stream", Label: "Stream", Value: stream},
 			{Name: "until", Label: "Until (UTC)", Type: ui.DateTime, Value: until}}}}}
 	in := &wire.FilterLogEventsInput{LogGroupName: &name, FilterPattern: &pattern, StartFromHead: new(false),
-		Limit: new(int64(eventsPerPage)), NextToken: service.Optional(r.Value("token"))}
+		Limit: new(int64(eventsPerPage)), NextToken: r.Optional("token")}
 	if stream != "" {
 		in.LogStreamNames = []string{stream}
 	}
 	if t, err := time.Parse("2006-01-02T15:04", until); err == nil {
 		in.EndTime = new(t.UnixMilli())
 	}
-	out, err := page.Wire[wire.FilterLogEventsOutput](r, "logs:FilterLogEvents", in)
+	out, err := r.Call[wire.FilterLogEventsOutput](in)
 	if err != nil {
 		p.Body = append(p.Body, ui.Failed(err))
 		return p, nil

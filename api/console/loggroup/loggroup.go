@@ -29,7 +29,7 @@ func Register(o page.Router) {
 	o.Form("/log-groups/edit", owned.Mark(editForm), edit)
 	o.Form("/log-groups/delete", owned.Mark(deleteForm), remove)
 	o.Form("/log-groups/delete-stream", deleteStreamForm, deleteStream)
-	o.Form("/log-groups/create-filter", filterForm, putFilter)
+	o.Form("/log-groups/create-filter", filterForm, createFilter)
 	o.Form("/log-groups/edit-filter", editFilterForm, editFilter)
 	o.Form("/log-groups/delete-filter", deleteFilterForm, deleteFilter)
 	tagEditor.Register(o)
@@ -39,14 +39,15 @@ var parent = ui.Link("Log groups", "/log-groups")
 
 const maxListed = 1000
 
-type input = map[string]any
-
 var tagEditor = tagform.Editor{
 	Path: "/log-groups", Link: Link, AddAction: "logs:TagResource", RemoveAction: "logs:UntagResource",
 	AddInput: func(name string, t tagform.Tag) any {
-		return input{"resourceArn": name, "tags": input{t.Key: t.Value}}
+		return &wire.TagResourceInput{ResourceArn: &name, Tags: map[string]string{t.Key: t.Value}}
 	},
-	RemoveInput: func(name, key string) any { return input{"resourceArn": name, "tagKeys": []string{key}} },
+	RemoveInput: func(name, key string) any {
+		return &wire.UntagResourceInput{ResourceArn: &name, TagKeys: []string{key}}
+	},
+	Read: readTags,
 }
 
 // Link returns a link to a group.
@@ -83,15 +84,8 @@ func stored(g *wire.LogGroup) ui.Value {
 }
 
 // collect returns the first groups that a request selects, and whether there are more.
-func collect(r *page.Request, in wire.DescribeLogGroupsInput) (all []wire.LogGroup, more bool, _ error) {
-	for more = true; more && len(all) < maxListed; {
-		out, err := page.Wire[wire.DescribeLogGroupsOutput](r, "logs:DescribeLogGroups", &in)
-		if err != nil {
-			return nil, false, err
-		}
-		all, more, in.NextToken = append(all, out.LogGroups...), out.NextToken != nil, out.NextToken
-	}
-	return all, more, nil
+func collect(r *page.Request, in wire.DescribeLogGroupsInput) ([]wire.LogGroup, bool, error) {
+	return r.First(maxListed, &in, func(out *wire.DescribeLogGroupsOutput) []wire.LogGroup { return out.LogGroups })
 }
 
 // updateStored reads the sizes of the visible groups, which no change of the store's tables announces.
@@ -174,7 +168,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 	d.Add("Created", moment(g.CreationTime))
 	d.Add("ARN", ui.Mono(*g.LogGroupArn))
 	name := *g.LogGroupName
-	tags, err := Tags(r, name)
+	tags, err := readTags(r, name)
 	return &ui.Page{Title: name, Parent: parent,
 		Body: []ui.Component{ui.Box("Details", d), ui.Box("Latest streams", streams(r, name)), filters(r, name),
 			tagEditor.Section(r, name, tags, err)},
@@ -183,10 +177,8 @@ func detail(r *page.Request) (*ui.Page, error) {
 			r.Action("Delete", url(r, "delete"), "logs:DeleteLogGroup").As(ui.Danger)}}, nil
 }
 
-// Tags returns the tags of a group.
-func Tags(r *page.Request, name string) (tags []tagform.Tag, err error) {
-	var out wire.ListTagsForResourceOutput
-	err = r.JSON("logs:ListTagsForResource", input{"resourceArn": name}, &out)
+func readTags(r *page.Request, name string) (tags []tagform.Tag, _ error) {
+	out, err := r.Call[wire.ListTagsForResourceOutput](&wire.ListTagsForResourceInput{ResourceArn: &name})
 	for _, key := range slices.Sorted(maps.Keys(out.Tags)) {
 		tags = append(tags, tagform.Tag{Key: key, Value: out.Tags[key]})
 	}
@@ -194,7 +186,7 @@ func Tags(r *page.Request, name string) (tags []tagform.Tag, err error) {
 }
 
 func streams(r *page.Request, group string) ui.Component {
-	out, err := page.Wire[wire.DescribeLogStreamsOutput](r, "logs:DescribeLogStreams",
+	out, err := r.Call[wire.DescribeLogStreamsOutput](
 		&wire.DescribeLogStreamsInput{LogGroupName: &group, OrderBy: new("LastEventTime"), Descending: new(true)})
 	if err != nil {
 		return ui.Failed(err)

@@ -1,9 +1,14 @@
 package parameter
 
 import (
+	"strconv"
+
 	"eucad/api/console/page"
 	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
+	"eucad/api/query"
+	"eucad/api/service"
+	"eucad/api/ssm/wire"
 )
 
 var (
@@ -31,20 +36,19 @@ func createForm(r *page.Request) (*ui.Page, error) {
 // forgetValue keeps a refused form from sending a secret back to the browser.
 func forgetValue(r *page.Request) { r.PostForm.Del("Value") }
 
-// put stores a parameter whose other members are given. Only a large value makes it an advanced one.
-func put(r *page.Request, name string, in map[string]any) (page.Outcome, error) {
-	in["Name"], in["Tier"] = name, "Intelligent-Tiering"
-	var out struct{ Version int64 }
-	err := r.JSON("ssm:PutParameter", in, &out)
-	return page.Done(link(name).URL, "Saved version %d.", out.Version), err
+// put stores a parameter. Only a large value makes it an advanced one.
+func put(r *page.Request, in *wire.PutParameterInput) (page.Outcome, error) {
+	in.Tier = new("Intelligent-Tiering")
+	out, err := r.Call[wire.PutParameterOutput](in)
+	return page.Done(link(*in.Name).URL, "Saved version %d.", query.Val(out.Version)), err
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	in := map[string]any{"Type": r.Value("Type"), "Value": r.Text("Value"), "Description": r.Value("Description")}
-	if key := r.Value("KeyId"); key != "" {
-		in["KeyId"] = key
+	if err := textfield.CheckName(r, "Name", "./-_"); err != nil {
+		return page.Outcome{}, err
 	}
-	return put(r, r.Value("Name"), in)
+	in := &wire.PutParameterInput{Name: new(r.Value("Name")), Value: new(r.Text("Value"))}
+	return put(r, r.Bind(in, "Type", "Description", "KeyId"))
 }
 
 func editForm(r *page.Request) (*ui.Page, error) {
@@ -52,16 +56,17 @@ func editForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	value, description := valueField, textfield.With(descriptionField, v.Description)
-	if v.Type == secure {
+	value, description := valueField, textfield.With(descriptionField, query.Val(v.Description))
+	value.Version = strconv.FormatInt(*v.Version, 10)
+	if *v.Type == secure {
 		forgetValue(r)
 		value.Help = "Enter the new secret. The current one is not shown here."
-	} else if current, err := read(r, v.Name, false); err != nil {
+	} else if current, err := read(r, *v.Name, false); err != nil {
 		value.Help = "The current value cannot be shown. " + ui.Failed(err).Text
-	} else if current.Type != secure {
-		value.Value = current.Value
+	} else if *current.Type != secure {
+		value.Value, value.Version = *current.Value, ""
 	}
-	return &ui.Page{Title: "Edit " + v.Name, Parent: link(v.Name), Intro: "Saving adds a version.",
+	return &ui.Page{Title: "Edit " + *v.Name, Parent: link(*v.Name), Intro: "Saving adds a version.",
 		Form: &ui.Form{Submit: "Save", Permission: "ssm:PutParameter", Fields: []ui.Field{value, description}}}, nil
 }
 
@@ -71,35 +76,29 @@ func edit(r *page.Request) (page.Outcome, error) {
 		return page.Outcome{}, err
 	}
 	value := r.Text("Value")
-	if v.Type != secure {
-		switch current, err := read(r, v.Name, false); {
+	if *v.Type != secure {
+		switch current, err := read(r, *v.Name, false); {
 		case ui.Denied(err): // the form did not show the value either
 		case err != nil:
 			return page.Outcome{}, err
-		case textfield.Unchanged(r, "Value", current.Value):
-			value = current.Value
+		case textfield.Unchanged(r, "Value", *current.Value):
+			value = *current.Value
 		}
 	}
-	return put(r, v.Name, map[string]any{"Overwrite": true, "Value": value,
-		"Description": textfield.Value(r, "Description", v.Description)})
+	return put(r, &wire.PutParameterInput{Name: v.Name, Overwrite: new(true), Value: &value,
+		Description: new(textfield.Value(r, "Description", query.Val(v.Description)))})
 }
 
 func deleteForm(r *page.Request) (*ui.Page, error) {
 	names, err := r.IDs()
-	if err != nil {
-		return nil, err
-	}
-	deleted := ui.Notice{Tone: ui.Bad, Title: "This deletes these parameters, with all their versions, labels and tags:"}
-	for _, name := range names {
-		deleted.Items = append(deleted.Items, ui.Mono(name))
-	}
-	return &ui.Page{Title: "Delete parameters?", Parent: parent, Body: []ui.Component{deleted},
-		Intro: "Programs and launch templates that read them will fail.",
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "ssm:DeleteParameter"}}, nil
+	return ui.Confirmation{Verb: "Delete", What: "parameters", Parent: parent, Permission: "ssm:DeleteParameter",
+		Effect: "Programs and launch templates that read them will fail.",
+		Lead:   "This deletes these parameters, with all their versions, labels and tags:",
+		Items:  service.Convert(names, func(name *string) ui.Value { return ui.Mono(*name) })}.Page(), err
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
 	return r.Each(parent.URL, "Deleted", func(name string) error {
-		return r.JSON("ssm:DeleteParameter", map[string]any{"Name": name}, nil)
+		return r.Exec(&wire.DeleteParameterInput{Name: &name})
 	})
 }

@@ -9,12 +9,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"eucad/api/console/cache"
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/query"
+	"eucad/api/ssm/wire"
 )
 
 // Register adds the pages.
@@ -34,51 +35,24 @@ var parent = ui.Link("Parameters", "/parameters")
 const (
 	secure = "SecureString"
 
-	// maxCalls bounds the work for one list. A call returns up to 50 parameters or versions.
-	maxCalls = 40
+	maxListed = 2000
 )
-
-// A version has the members of the API's Parameter, ParameterMetadata and ParameterHistory.
-type version struct {
-	Name, Type, Tier, Value, ARN  string
-	Description, LastModifiedUser string
-	KeyID                         string `json:"KeyId"`
-	Version                       int64
-	LastModifiedDate              float64
-	Labels                        []string
-}
-
-func (v *version) modified() ui.Value { return ui.Time(time.Unix(int64(v.LastModifiedDate), 0)) }
 
 func link(name string) ui.Value { return ui.Link(name, page.URL("/parameters/detail", "name", name)) }
 
-// collect follows NextToken, and reports whether there was more than maxCalls return.
-func collect(r *page.Request, action string, in map[string]any) (all []version, more bool, err error) {
-	for range maxCalls {
-		var out struct {
-			Parameters []version
-			NextToken  string
-		}
-		if err := r.JSON(action, in, &out); err != nil {
-			return nil, false, err
-		}
-		all = append(all, out.Parameters...)
-		if out.NextToken == "" {
-			return all, false, nil
-		}
-		in["NextToken"] = out.NextToken
-	}
-	return all, true, nil
+// collect returns the first parameters that filters select, and whether there are more.
+func collect(r *page.Request, filters ...wire.ParameterStringFilter) ([]wire.ParameterMetadata, bool, error) {
+	return r.First(maxListed, &wire.DescribeParametersInput{ParameterFilters: filters, MaxResults: new(int64(50))},
+		func(out *wire.DescribeParametersOutput) []wire.ParameterMetadata { return out.Parameters })
 }
 
-func byName(option, text string) map[string]any {
-	return map[string]any{"ParameterFilters": []any{
-		map[string]any{"Key": "Name", "Option": option, "Values": []string{text}}}}
+func byName(option, text string) wire.ParameterStringFilter {
+	return wire.ParameterStringFilter{Key: new("Name"), Option: &option, Values: []string{text}}
 }
 
 // describe returns the parameter that the URL names, without its value.
-func describe(r *page.Request) (*version, error) {
-	found, _, err := collect(r, "ssm:DescribeParameters", byName("Equals", r.Value("name")))
+func describe(r *page.Request) (*wire.ParameterMetadata, error) {
+	found, _, err := collect(r, byName("Equals", r.Value("name")))
 	if err != nil || len(found) == 0 {
 		return nil, cmp.Or(err, page.ErrNotFound)
 	}
@@ -86,10 +60,9 @@ func describe(r *page.Request) (*version, error) {
 }
 
 // read returns a version with its value. name can end in a colon and a version number.
-func read(r *page.Request, name string, decrypt bool) (*version, error) {
-	var out struct{ Parameter version }
-	err := r.JSON("ssm:GetParameter", map[string]any{"Name": name, "WithDecryption": decrypt}, &out)
-	return &out.Parameter, err
+func read(r *page.Request, name string, decrypt bool) (*wire.Parameter, error) {
+	out, err := r.Call[wire.GetParameterOutput](&wire.GetParameterInput{Name: &name, WithDecryption: &decrypt})
+	return out.Parameter, err
 }
 
 // Key returns the ID of a parameter's row; see page.Collection.
@@ -97,12 +70,10 @@ func Key(r *page.Request, name string) string {
 	return r.Session.Viewer.Account + "/" + strings.TrimPrefix(name, "/")
 }
 
-func first(r *page.Request) ([]version, bool, error) {
-	return page.FirstItems(r, page.Collection[version]{Name: "first parameters", Table: "ssm_parameter",
-		Key: func(x *version) (id, order string) { return Key(r, x.Name), "" },
-		List: func([]string) ([]version, error) {
-			return page.OrMore(collect(r, "ssm:DescribeParameters", map[string]any{}))
-		}})
+func first(r *page.Request) ([]wire.ParameterMetadata, bool, error) {
+	return page.FirstItems(r, page.Collection[wire.ParameterMetadata]{Name: "first parameters", Table: "ssm_parameter",
+		Key:  func(x *wire.ParameterMetadata) (id, order string) { return Key(r, *x.Name), "" },
+		List: func([]string) ([]wire.ParameterMetadata, error) { return page.OrMore(collect(r)) }})
 }
 
 func list(r *page.Request) (*ui.Page, error) {
@@ -114,10 +85,11 @@ func list(r *page.Request) (*ui.Page, error) {
 	read := func(rows *page.Rows) error {
 		parameters, more, err := first(r)
 		if rows.Search != "" {
-			parameters, more, err = collect(r, "ssm:DescribeParameters", byName("Contains", rows.Search))
+			parameters, more, err = collect(r, byName("Contains", rows.Search))
 		}
 		for _, v := range parameters {
-			rows.Add(v.Name, link(v.Name), ui.Text(v.Type), ui.Number(v.Version), ui.Text(v.Description), v.modified())
+			rows.Add(*v.Name, link(*v.Name), ui.Text(*v.Type), ui.Number(*v.Version),
+				ui.Text(query.Val(v.Description)), ui.Time(*v.LastModifiedDate))
 		}
 		rows.More = more
 		return err
@@ -142,25 +114,25 @@ func detail(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	var d ui.Details
-	d.Add("Description", ui.Text(v.Description))
-	d.Add("Type", ui.Text(v.Type))
-	if v.Type == secure {
-		d.Add("KMS key", ui.Mono(v.KeyID))
+	d.Add("Description", ui.Text(query.Val(v.Description)))
+	d.Add("Type", ui.Text(*v.Type))
+	if *v.Type == secure {
+		d.Add("KMS key", ui.Mono(query.Val(v.KeyId)))
 	}
-	d.Add("Tier", ui.Text(v.Tier))
-	d.Add("Version", ui.Number(v.Version))
-	d.Add("Modified", v.modified())
-	d.Add("ARN", ui.Mono(v.ARN))
-	return &ui.Page{Title: v.Name, Parent: parent,
-		Body: []ui.Component{ui.Box("Details", d, value(r, v.Name)), history(r, v.Name), tags(r, v.Name)},
+	d.Add("Tier", ui.Text(query.Val(v.Tier)))
+	d.Add("Version", ui.Number(*v.Version))
+	d.Add("Modified", ui.Time(*v.LastModifiedDate))
+	d.Add("ARN", ui.Mono(query.Val(v.ARN)))
+	return &ui.Page{Title: *v.Name, Parent: parent,
+		Body: []ui.Component{ui.Box("Details", d, value(r, *v.Name)), history(r, *v.Name), tags(r, *v.Name)},
 		Actions: []ui.Action{
-			r.Action("Edit", page.URL("/parameters/edit", "name", v.Name), "ssm:PutParameter").As(ui.Primary),
-			r.Action("Delete", page.URL("/parameters/delete", "id", v.Name), "ssm:DeleteParameter").As(ui.Danger),
+			r.Action("Edit", page.URL("/parameters/edit", "name", *v.Name), "ssm:PutParameter").As(ui.Primary),
+			r.Action("Delete", page.URL("/parameters/delete", "id", *v.Name), "ssm:DeleteParameter").As(ui.Danger),
 		}}, nil
 }
 
-func revealButton(r *page.Request, label string, v *version) ui.Action {
-	url := page.URL("/parameters/detail", "name", v.Name, "version", strconv.FormatInt(v.Version, 10))
+func revealButton(r *page.Request, label, name string, version int64) ui.Action {
+	url := page.URL("/parameters/detail", "name", name, "version", strconv.FormatInt(version, 10))
 	return r.Action(label, url, "ssm:GetParameter").Immediate()
 }
 
@@ -169,29 +141,31 @@ func value(r *page.Request, name string) ui.Component {
 	switch {
 	case err != nil:
 		return ui.Failed(err)
-	case v.Type == secure:
+	case *v.Type == secure:
 		return ui.Notice{Tone: ui.Neutral, Text: "The value is encrypted.",
-			Actions: []ui.Action{revealButton(r, "Show value", v)}}
+			Actions: []ui.Action{revealButton(r, "Show value", name, *v.Version)}}
 	}
-	return ui.Code{Label: "Value", Text: v.Value}
+	return ui.Code{Label: "Value", Text: query.Val(v.Value)}
 }
 
 func history(r *page.Request, name string) ui.Section {
-	versions, _, err := collect(r, "ssm:GetParameterHistory", map[string]any{"Name": name}) // 100 at most
+	versions, err := r.All(&wire.GetParameterHistoryInput{Name: &name}, // 100 at most
+		func(out *wire.GetParameterHistoryOutput) []wire.ParameterHistory { return out.Parameters })
 	if err != nil {
 		return ui.Box("History", ui.Failed(err))
 	}
 	t := ui.Table{Label: "History", Columns: []string{"Version", "Value", "Labels", "Modified", "By"}}
 	for _, v := range slices.Backward(versions) {
-		value := ui.Mono(v.Value)
-		if v.Type == secure {
-			value = ui.Buttons(revealButton(r, "Show version "+strconv.FormatInt(v.Version, 10), &v))
+		value := ui.Mono(query.Val(v.Value))
+		if *v.Type == secure {
+			value = ui.Buttons(revealButton(r, "Show version "+strconv.FormatInt(*v.Version, 10), name, *v.Version))
 		}
 		var labels []ui.Value
 		for _, label := range v.Labels {
 			labels = append(labels, ui.Text(label))
 		}
-		t.Add("", ui.Number(v.Version), value, ui.List(labels...), v.modified(), ui.Mono(v.LastModifiedUser))
+		t.Add("", ui.Number(*v.Version), value, ui.List(labels...),
+			ui.Time(*v.LastModifiedDate), ui.Mono(query.Val(v.LastModifiedUser)))
 	}
 	return ui.Box("History", t)
 }
@@ -201,7 +175,7 @@ func reveal(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	return page.Outcome{Page: &ui.Page{Title: "Version " + strconv.FormatInt(v.Version, 10), Parent: link(v.Name),
-		Body:    []ui.Component{ui.Code{Label: "Value", Text: v.Value}},
-		Actions: []ui.Action{r.Action("Hide value", link(v.Name).URL, "")}}}, nil
+	return page.Outcome{Page: &ui.Page{Title: "Version " + strconv.FormatInt(*v.Version, 10), Parent: link(*v.Name),
+		Body:    []ui.Component{ui.Code{Label: "Value", Text: query.Val(v.Value)}},
+		Actions: []ui.Action{r.Action("Hide value", link(*v.Name).URL, "")}}}, nil
 }

@@ -11,8 +11,8 @@ func loadBalancers(r *page.Request) (found []Resource, err error) {
 	all, err := balancer.List(r)
 	for _, lb := range all {
 		link := balancer.Link(lb.Name)
-		found = append(found, Resource{ID: lb.Name, Name: link.Text, URL: link.URL, row: lb.ARN,
-			Texts: slices.Concat([]string{lb.ARN, lb.DNSName, lb.VpcID}, lb.Subnets, lb.SecurityGroups)})
+		found = append(found, Resource{ID: lb.Name, Name: link.Text, URL: link.URL, row: lb.ARN, arn: lb.ARN,
+			Texts: slices.Concat([]string{lb.DNSName, lb.VpcID}, lb.Subnets, lb.SecurityGroups)})
 	}
 	return found, err
 }
@@ -21,12 +21,8 @@ func targetGroups(r *page.Request) (found []Resource, err error) {
 	all, err := balancer.AllGroups(r)
 	for _, g := range all {
 		link := balancer.Link(*g.TargetGroupArn)
-		found = append(found, Resource{ID: *g.TargetGroupArn, Name: link.Text, URL: link.URL, Texts: []string{*g.VpcId}})
+		found = append(found, Resource{ID: *g.TargetGroupArn, Name: link.Text, URL: link.URL,
+			arn: *g.TargetGroupArn, Texts: []string{*g.VpcId}})
 	}
 	return found, err
-}
-
-func balancerTags(r *page.Request, name string) ([]string, error) {
-	tags, err := balancer.Tags(r, name)
-	return tagTexts(tags), err
 }

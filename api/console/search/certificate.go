@@ -8,12 +8,7 @@ import (
 func certificates(r *page.Request) (found []Resource, err error) {
 	all, err := certificate.List(r)
 	for _, c := range all {
-		found = append(found, Resource{ID: c.ARN, Name: c.Link().Text, URL: c.Link().URL, Texts: c.Names})
+		found = append(found, Resource{ID: c.ARN, Name: c.Link().Text, URL: c.Link().URL, Texts: c.Names, arn: c.ARN})
 	}
 	return found, err
-}
-
-func certificateTags(r *page.Request, arn string) ([]string, error) {
-	tags, err := certificate.Tags(r, arn)
-	return tagTexts(tags), err
 }

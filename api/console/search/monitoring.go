@@ -1,7 +1,6 @@
 package search
 
 import (
-	cloudwatch "eucad/api/cloudwatch/wire"
 	"eucad/api/console/alarm"
 	"eucad/api/console/dashboard"
 	"eucad/api/console/page"
@@ -28,7 +27,8 @@ func alarms(r *page.Request) (found []Resource, err error) {
 		for _, d := range a.Dimensions {
 			texts = append(texts, *d.Value)
 		}
-		found = append(found, Resource{ID: *a.AlarmArn, Name: *a.AlarmName, URL: alarm.Link(*a.AlarmName).URL, Texts: texts})
+		found = append(found, Resource{ID: *a.AlarmArn, Name: *a.AlarmName, URL: alarm.Link(*a.AlarmName).URL,
+			Texts: texts, arn: *a.AlarmArn})
 	}
 	if more {
 		err = page.ErrMore
@@ -40,16 +40,8 @@ func dashboards(r *page.Request) (found []Resource, err error) {
 	all, err := dashboard.List(r)
 	for _, d := range all {
 		name := *d.DashboardName
-		found = append(found, Resource{ID: *d.DashboardArn, Name: name, URL: dashboard.Link(name).URL})
+		found = append(found, Resource{ID: *d.DashboardArn, Name: name, URL: dashboard.Link(name).URL,
+			arn: *d.DashboardArn})
 	}
 	return found, err
-}
-
-func cloudWatchTags(r *page.Request, arn string) (texts []string, err error) {
-	out, err := page.Call[cloudwatch.ListTagsForResourceOutput](r, "cloudwatch:ListTagsForResource",
-		page.Params("ResourceARN", arn))
-	for _, t := range query.Val(out).Tags {
-		texts = append(texts, *t.Key+"="+query.Val(t.Value))
-	}
-	return texts, err
 }

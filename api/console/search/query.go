@@ -3,7 +3,6 @@ package search
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -19,59 +18,71 @@ import (
 // A listing is an action of EC2 or IAM that lists resources. Their wire types follow the same conventions, so
 // reflection reads all of them.
 type listing struct {
-	action   string
-	id, name string // members of an item; name may be ""
-	table    string // of the store
-	row      string // the member with the ID of its row there, if that is not id
-	filter   string // selects by id; or ""
-	params   []string
+	service  string
+	in       any                    // the action's input, not a pointer to it
+	id, name string                 // members of an item; name may be ""
+	table    string                 // of the store
+	row      string                 // the member with the ID of its row there, if that is not id
+	filter   string                 // selects by id; or ""
 	url      func(id string) string // nil: see ec2URL
+}
+
+func (l listing) action() string {
+	return l.service + ":" + strings.TrimSuffix(reflect.TypeOf(l.in).Name(), "Input")
 }
 
 // source watches the listing's table. shared says that it can have other accounts' resources.
 func (l listing) source(kind string, shared bool) Source {
-	s := Source{Type: kind, permission: l.action}
+	s := Source{Type: kind, permission: l.action()}
 	if l.filter != "" {
 		s.filtered, s.Watch = l.list, cache.Watch{Rows: l.table, Shared: shared}
 		return s
 	}
 	s.Watch, s.List = cache.Tables(l.table), func(r *page.Request) ([]Resource, error) {
-		return items(r, kind, l.table, func() ([]Resource, error) { return l.list(r, nil) })
+		return collection(r, kind, l.table, func() ([]Resource, error) { return l.list(r, nil) })
 	}
 	return s
 }
 
-func (l listing) list(r *page.Request, ids []string) ([]Resource, error) {
-	return paginate(func(marker string) (found []Resource, next string, err error) {
-		params := lookup.OnlyP(l.filter, ids)
-		maps.Copy(params, page.Params(append([]string{"Marker", marker}, l.params...)...))
-		out, err := r.Query(l.action, params)
+// list turns the pages itself, because page.Request.All needs the output's type.
+func (l listing) list(r *page.Request, ids []string) (found []Resource, _ error) {
+	in := reflect.New(reflect.TypeOf(l.in))
+	in.Elem().Set(reflect.ValueOf(l.in))
+	if len(ids) > 0 {
+		in.Elem().FieldByName("Filters").Set(reflect.ValueOf(lookup.Only(l.filter, ids)))
+	}
+	for len(found) < maxListed {
+		out, err := r.Call[any](in.Interface())
 		if err != nil {
-			return nil, "", err
+			return found, err
 		}
-		if lazy, ok := out.(query.Lazy); ok {
-			out = lazy.Wire()
+		if lazy, ok := (*out).(query.Lazy); ok {
+			*out = lazy.Wire()
 		}
-		answer := reflect.ValueOf(out).Elem()
-		for n := range answer.NumField() {
-			items := answer.Field(n)
+		answer := reflect.ValueOf(*out).Elem()
+		for _, items := range answer.Fields() {
 			if items.Kind() != reflect.Slice {
 				continue
 			}
 			if _, ok := items.Type().Elem().FieldByName(l.id); !ok {
-				return nil, "", fmt.Errorf("%s: the items have no %s", l.action, l.id)
+				return nil, fmt.Errorf("%s: the items have no %s", l.action(), l.id)
 			}
 			for i := range items.Len() {
 				found = append(found, l.resource(items.Index(i)))
 			}
 		}
-		return found, member(answer, "Marker"), nil // EC2 returns everything unless it is asked for pages
-	})
+		marker := member(answer, "Marker") // EC2 returns everything unless it is asked for pages
+		if marker == "" {
+			return found, nil
+		}
+		in.Elem().FieldByName("Marker").Set(reflect.ValueOf(&marker))
+	}
+	return found, page.ErrMore
 }
 
 func (l listing) resource(item reflect.Value) Resource {
 	found := Resource{ID: member(item, l.id), Name: member(item, l.name), Texts: appendTexts(nil, "", item),
-		row: member(item, l.row)}
+		row: member(item, l.row), arn: cmp.Or(member(item, "Arn"), member(item, "SerialNumber"))}
 	if l.url != nil {
 		found.URL = l.url(found.ID)
 		return found
@@ -131,15 +142,9 @@ func appendTexts(texts []string, name string, v reflect.Value) []string {
 	return texts
 }
 
-// tagged returns the source of a listing of IAM, whose tags take an action with the ID in a parameter.
-func (l listing) tagged(kind, action, parameter string) Source {
+// tagged returns the source of a listing of IAM, which leaves out the tags.
+func (l listing) tagged(kind, tagType string) Source {
 	s := l.source(kind, false)
-	s.tags = func(r *page.Request, id string) ([]string, error) {
-		if !r.May(action) {
-			return nil, cloud.Faultf(cloud.AccessDenied, "You need the permission %s.", action)
-		}
-		out, err := r.Query(action, page.Params(parameter, id))
-		return appendTexts(nil, "", reflect.ValueOf(out)), err
-	}
+	s.tagType = tagType
 	return s
 }

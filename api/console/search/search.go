@@ -21,12 +21,9 @@ import (
 
 // Limits of one search.
 const (
-	maxResults  = 200
-	maxTagCalls = 200 // for each type whose list has no tags
-	maxPages    = 200 // of each list
+	maxResults = 200
+	maxListed  = 10_000 // of each type that is read in pages
 )
-
-var beyondLimit = fmt.Sprintf("A search reads those of the first %d.", maxTagCalls)
 
 // A Resource is something that a search can find.
 type Resource struct {
@@ -37,6 +34,7 @@ type Resource struct {
 	Uses     []string // see cache.Entry; nil stands for the IDs in Texts
 
 	row string // the ID of its row in the store, if that differs
+	arn string // required if its source has a tagType
 }
 
 func (r *Resource) key() string { return cmp.Or(r.row, r.ID) }
@@ -51,8 +49,8 @@ type Source struct {
 	// Watch names what List is made from. The first of its Tables has the tags. With the zero Watch, each search lists.
 	Watch cache.Watch
 
-	permission string                                             // of List
-	tags       func(r *page.Request, id string) ([]string, error) // nil if List returns the tags
+	permission string // of List
+	tagType    string // in the tagging API; "" if List returns the tags
 
 	// One of these may take the place of List:
 	filtered func(r *page.Request, ids []string) ([]Resource, error) // all for nil; Watch has Rows
@@ -85,13 +83,19 @@ func show(r *page.Request, all []Source) (*ui.Page, error) {
 	if !types.Offers(types.Value) {
 		return nil, page.ErrNotFound
 	}
-	p := &ui.Page{Title: "Search", Intro: "Finds the resources that have all your words in their IDs, names, tags or " +
-		"addresses. It does not search objects in buckets, or the values of parameters and secrets.",
+	p := &ui.Page{Title: "Search", Intro: "Finds the resources that have all your words in their IDs, ARNs, names, " +
+		"tags or addresses. It does not search objects in buckets, the values of parameters and secrets, or the parts of " +
+		"other resources, such as listeners and subscriptions.",
 		Body: []ui.Component{ui.Filter{Path: "/search", Submit: "Search",
 			Fields: []ui.Field{{Name: "q", Label: "Words", Value: r.Value("q")}, types}}}}
 	s := search{query: fold.NewQuery(r.Value("q"))}
 	if len(s.query) == 0 {
 		return p, nil
+	}
+	for i, word := range s.query { // EC2's listings have no ARNs, but the ID at the end of one is unique
+		if at := strings.LastIndexByte(word, '/'); strings.HasPrefix(word, "arn:aws:ec2:") && at < len(word)-1 {
+			s.query[i] = word[at+1:]
+		}
 	}
 	s.phrase = strings.Join(s.query, " ")
 	for _, source := range all {
@@ -114,6 +118,7 @@ type search struct {
 	matches  [ranks][]match // the first maxResults of each rank
 	total    int
 	denied   []string // types
+	untagged []string // types whose tags the user may not read
 	problems []ui.Value
 }
 
@@ -150,21 +155,13 @@ func (s *search) scan(r *page.Request, source *Source) {
 	case err != nil:
 		s.report(source, err)
 	}
-	unread, why := 0, beyondLimit
-	for _, e := range all.Entries {
-		switch d := &e.Value; {
-		case s.query.Matches(d.text):
-			s.add(source, d.id, d.name, func() *Resource { return cmp.Or(d.resource, &Resource{ID: e.ID}) })
-		case d.unread != "":
-			if unread++; d.unread != beyondLimit {
-				why = d.unread
-			}
-		case d.tags != "" && s.matchesEither(d.text, d.tags):
-			s.addByTags(r, source, *d.resource)
-		}
+	if source.tagType != "" && len(all.Entries) > 0 && !r.May(tagPermission) {
+		s.untagged = append(s.untagged, source.Type)
 	}
-	if unread > 0 {
-		s.problems = append(s.problems, ui.Textf("%s: the tags of %d were not searched. %s", source.Type, unread, why))
+	for _, e := range all.Entries {
+		if d := &e.Value; s.query.Matches(d.text) {
+			s.add(source, d.id, d.name, func() *Resource { return cmp.Or(d.resource, &Resource{ID: e.ID}) })
+		}
 	}
 }
 
@@ -190,19 +187,6 @@ func (s *search) add(source *Source, id, name string, resource func() *Resource)
 	if s.total++; len(s.matches[rank]) < maxResults {
 		s.matches[rank] = append(s.matches[rank], match{resource(), source})
 	}
-}
-
-// addByTags reads the tags again, because the resource's own policy may have stopped allowing that.
-func (s *search) addByTags(r *page.Request, source *Source, resource Resource) {
-	if len(s.matches[other]) < maxResults {
-		tags, err := source.tags(r, resource.ID)
-		if err != nil {
-			s.report(source, err)
-			return
-		}
-		resource.Texts = slices.Concat(resource.Texts, tags)
-	}
-	s.add(source, "", "", func() *Resource { return &resource })
 }
 
 // shown returns the best matches, complete and without those that have just disappeared.
@@ -240,6 +224,10 @@ func (s *search) shown(r *page.Request) (shown []match) {
 
 // omissions returns nil if everything was searched.
 func (s *search) omissions() ui.Component {
+	if s.untagged != nil {
+		s.problems = append(s.problems, ui.Textf("The tags of these types need the permission %s: %s.", tagPermission,
+			strings.Join(s.untagged, ", ")))
+	}
 	if s.denied == nil && s.problems == nil {
 		return nil
 	}

@@ -3,14 +3,14 @@ package secret
 import (
 	"cmp"
 	"crypto/rand"
-	"fmt"
-	"slices"
-	"strconv"
 
 	"eucad/api/console/kms"
 	"eucad/api/console/page"
 	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
+	"eucad/api/query"
+	"eucad/api/secretsmanager/wire"
+	"eucad/api/service"
 	"eucad/store/cloud"
 )
 
@@ -34,17 +34,18 @@ func keyField(r *page.Request, value string) ui.Field {
 		Causes: []string{"KMS"}}
 }
 
-// withValue adds the form's value, if it has one. A form that is sent twice must not displace the previous value.
-func withValue(r *page.Request, in input) input {
-	if value := r.Text("Value"); value != "" {
-		in["SecretString"], in["ClientRequestToken"] = value, "console-"+cmp.Or(r.ClientToken(), rand.Text())
+// postedValue returns the form's value, if it has one. With its token, a form that is sent twice does not displace the
+// previous value.
+func postedValue(r *page.Request) (value, token *string) {
+	if r.Text("Value") == "" {
+		return nil, nil
 	}
-	return in
+	return new(r.Text("Value")), new("console-" + cmp.Or(r.ClientToken(), rand.Text()))
 }
 
 // change calls an action on the secret, and returns to its page.
-func change(r *page.Request, action string, in input, done string) (page.Outcome, error) {
-	return page.Done(link(r.Value("name")).URL, "%s", done), call(r, action, in, nil)
+func change(r *page.Request, in any, done string) (page.Outcome, error) {
+	return page.Done(link(r.Value("name")).URL, "%s", done), r.Exec(in)
 }
 
 func createForm(r *page.Request) (*ui.Page, error) {
@@ -57,9 +58,12 @@ func createForm(r *page.Request) (*ui.Page, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	in := input{"Name": r.Value("Name"), "Description": r.Value("Description"), "KmsKeyId": r.Value("Key")}
-	err := r.JSON("secretsmanager:CreateSecret", withValue(r, in), nil)
-	return page.Done(link(r.Value("Name")).URL, "Created the secret."), err
+	if err := textfield.CheckName(r, "Name", "/_+=.@-!"); err != nil {
+		return page.Outcome{}, err
+	}
+	in := r.Bind(&wire.CreateSecretInput{KmsKeyId: r.Optional("Key")}, "Name", "Description")
+	in.SecretString, in.ClientRequestToken = postedValue(r)
+	return page.Done(link(r.Value("Name")).URL, "Created the secret."), r.Exec(in)
 }
 
 func editForm(r *page.Request) (*ui.Page, error) {
@@ -67,10 +71,11 @@ func editForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &ui.Page{Title: "Edit " + s.Name, Parent: link(s.Name),
-		Form: &ui.Form{Submit: "Save", Permission: "secretsmanager:UpdateSecret", Fields: []ui.Field{
-			valueField(r, false, "A new value adds a version. Leave this empty to keep the current one."),
-			textfield.With(descriptionField, s.Description), keyField(r, s.KeyID)}}}, nil
+	value := valueField(r, false, "A new value adds a version. Leave this empty to keep the current one.")
+	value.Version = currentVersion(s)
+	return &ui.Page{Title: "Edit " + *s.Name, Parent: link(*s.Name),
+		Form: &ui.Form{Submit: "Save", Permission: "secretsmanager:UpdateSecret", Fields: []ui.Field{value,
+			textfield.With(descriptionField, query.Val(s.Description)), keyField(r, query.Val(s.KmsKeyId))}}}, nil
 }
 
 func edit(r *page.Request) (page.Outcome, error) {
@@ -78,11 +83,13 @@ func edit(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	in := input{"Description": textfield.Value(r, "Description", s.Description)}
-	if key := r.Value("Key"); r.PostForm.Has("Key") && key != s.KeyID {
-		in["KmsKeyId"] = key
+	in := &wire.UpdateSecretInput{SecretId: secretID(r),
+		Description: new(textfield.Value(r, "Description", query.Val(s.Description)))}
+	if key := r.Value("Key"); r.PostForm.Has("Key") && key != query.Val(s.KmsKeyId) {
+		in.KmsKeyId = &key
 	}
-	out, err := change(r, "secretsmanager:UpdateSecret", withValue(r, in), "Saved the secret.")
+	in.SecretString, in.ClientRequestToken = postedValue(r)
+	out, err := change(r, in, "Saved the secret.")
 	const tokenUsed = "ResourceExistsException"
 	if cloud.FaultCode(err) == tokenUsed {
 		out.Message = &ui.Notice{Tone: ui.Warning, Text: "This form had already been saved. Nothing more was changed."}
@@ -92,24 +99,22 @@ func edit(r *page.Request) (page.Outcome, error) {
 }
 
 func deleteForm(r *page.Request) (*ui.Page, error) {
-	return &ui.Page{Title: "Delete " + r.Value("name") + "?", Parent: link(r.Value("name")),
-		Intro: "Programs that read it will fail at once. All its versions are deleted after the recovery window.",
-		Form: &ui.Form{Submit: "Delete", Danger: true, Permission: "secretsmanager:DeleteSecret", Fields: []ui.Field{
+	return ui.Confirmation{Verb: "Delete", What: r.Value("name"), Parent: link(r.Value("name")),
+		Effect:     "Programs that read it will fail at once. All its versions are deleted after the recovery window.",
+		Permission: "secretsmanager:DeleteSecret", Fields: []ui.Field{
 			{Name: "RecoveryWindowInDays", Label: "Recovery window in days", Type: ui.Integer, Value: "30", Required: true,
-				Help: "From 7 to 30. Until it ends, you can cancel the deletion."}}}}, nil
+				Help: "From 7 to 30. Until it ends, you can cancel the deletion."}}}.Page(), nil
 }
 
 func remove(r *page.Request) (page.Outcome, error) {
-	days, err := strconv.Atoi(r.Value("RecoveryWindowInDays"))
-	if err != nil {
-		return page.Outcome{}, page.Invalid("RecoveryWindowInDays", "Enter a number of days.")
-	}
-	return change(r, "secretsmanager:DeleteSecret", input{"RecoveryWindowInDays": days},
-		fmt.Sprintf("The secret will be deleted in %d days.", days))
+	in := r.Bind(&wire.DeleteSecretInput{SecretId: secretID(r)}, "RecoveryWindowInDays")
+	out, err := r.Call[wire.DeleteSecretOutput](in)
+	return page.Done(link(*in.SecretId).URL, "The secret will be deleted on %s.",
+		ui.Time(query.Val(out.DeletionDate)).Text), err
 }
 
 func restore(r *page.Request) (page.Outcome, error) {
-	return change(r, "secretsmanager:RestoreSecret", input{}, "Cancelled the deletion.")
+	return change(r, &wire.RestoreSecretInput{SecretId: secretID(r)}, "Cancelled the deletion.")
 }
 
 func promoteForm(r *page.Request) (*ui.Page, error) {
@@ -123,11 +128,7 @@ func promote(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	in := input{"VersionStage": current, "MoveToVersionId": r.Value("version")}
-	for id, stages := range s.Stages {
-		if slices.Contains(stages, current) {
-			in["RemoveFromVersionId"] = id
-		}
-	}
-	return change(r, moveStage, in, "Changed the current version.")
+	return change(r, &wire.UpdateSecretVersionStageInput{SecretId: secretID(r), VersionStage: new(current),
+		MoveToVersionId: r.Optional("version"), RemoveFromVersionId: service.Optional(currentVersion(s))},
+		"Changed the current version.")
 }

@@ -4,12 +4,13 @@ import (
 	"eucad/api/console/iam/entity"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/query"
+	"eucad/api/secretsmanager/wire"
 )
 
 func readPolicy(r *page.Request) (string, error) {
-	var out struct{ ResourcePolicy string }
-	err := call(r, "secretsmanager:GetResourcePolicy", input{}, &out)
-	return out.ResourcePolicy, err
+	out, err := r.Call[wire.GetResourcePolicyOutput](&wire.GetResourcePolicyInput{SecretId: secretID(r)})
+	return query.Val(out.ResourcePolicy), err
 }
 
 func policy(r *page.Request) ui.Section {
@@ -37,9 +38,9 @@ func policyForm(r *page.Request) (*ui.Page, error) {
 
 func putPolicy(r *page.Request) (page.Outcome, error) {
 	if r.Value("PolicyDocument") == "" {
-		return change(r, "secretsmanager:DeleteResourcePolicy", input{}, "Deleted the policy.")
+		return change(r, &wire.DeleteResourcePolicyInput{SecretId: secretID(r)}, "Deleted the policy.")
 	}
-	out, err := change(r, "secretsmanager:PutResourcePolicy",
-		input{"ResourcePolicy": r.Text("PolicyDocument"), "BlockPublicPolicy": true}, "Saved the policy.")
+	out, err := change(r, &wire.PutResourcePolicyInput{SecretId: secretID(r),
+		ResourcePolicy: new(r.Text("PolicyDocument")), BlockPublicPolicy: new(true)}, "Saved the policy.")
 	return out, page.InField("PolicyDocument", err)
 }

@@ -5,6 +5,7 @@
 package secret
 
 import (
+	"encoding/base64"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,6 +18,8 @@ import (
 	"eucad/api/console/page"
 	"eucad/api/console/tagform"
 	"eucad/api/console/ui"
+	"eucad/api/query"
+	"eucad/api/secretsmanager/wire"
 )
 
 // Register adds the pages.
@@ -38,33 +41,17 @@ var parent = ui.Link("Secrets", "/secrets")
 
 const maxListed = 1000
 
-type input = map[string]any
-
-type secret struct {
-	ARN, Name, Description string
-	KeyID                  string              `json:"KmsKeyId"`
-	Stages                 map[string][]string `json:"VersionIdsToStages"`
-	Tags                   []tagform.Tag
-
-	LastChangedDate, DeletedDate float64
-}
-
-func (s *secret) changed() ui.Value { return ui.Time(time.Unix(int64(s.LastChangedDate), 0)) }
-
-func (s *secret) state() ui.Value {
-	if s.DeletedDate != 0 {
+func state(deleted *time.Time) ui.Value {
+	if deleted != nil {
 		return ui.Text("Scheduled for deletion")
 	}
 	return ui.Text("Active")
 }
 
-func link(name string) ui.Value { return ui.Link(name, page.URL("/secrets/detail", "name", name)) }
+// secretID returns the name in the URL.
+func secretID(r *page.Request) *string { return new(r.Value("name")) }
 
-// call calls an action on the secret that the URL names.
-func call(r *page.Request, action string, in input, out any) error {
-	in["SecretId"] = r.Value("name")
-	return r.JSON(action, in, out)
-}
+func link(name string) ui.Value { return ui.Link(name, page.URL("/secrets/detail", "name", name)) }
 
 // button leads to another page about the same secret.
 func button(r *page.Request, label, path, permission string, query ...string) ui.Action {
@@ -72,23 +59,15 @@ func button(r *page.Request, label, path, permission string, query ...string) ui
 }
 
 // collect returns the first secrets that filters select, and whether there are more.
-func collect(r *page.Request, filters ...input) (all []secret, more bool, err error) {
-	in := input{"IncludePlannedDeletion": true, "SortBy": "name", "Filters": filters}
-	for more = true; more && len(all) < maxListed; {
-		var out struct {
-			SecretList []secret
-			NextToken  string
-		}
-		err = r.JSON("secretsmanager:ListSecrets", in, &out)
-		all, more, in["NextToken"] = append(all, out.SecretList...), out.NextToken != "", out.NextToken
-	}
-	return all, more, err
+func collect(r *page.Request, filters ...wire.Filter) ([]wire.SecretListEntry, bool, error) {
+	in := &wire.ListSecretsInput{IncludePlannedDeletion: new(true), SortBy: new("name"), Filters: filters}
+	return r.First(maxListed, in, func(out *wire.ListSecretsOutput) []wire.SecretListEntry { return out.SecretList })
 }
 
-func first(r *page.Request) ([]secret, bool, error) {
-	return page.FirstItems(r, page.Collection[secret]{Name: "first secrets", Table: "secretsmanager_secret",
-		Key:  func(x *secret) (id, order string) { return x.ARN, x.Name },
-		List: func([]string) ([]secret, error) { return page.OrMore(collect(r)) }})
+func first(r *page.Request) ([]wire.SecretListEntry, bool, error) {
+	return page.FirstItems(r, page.Collection[wire.SecretListEntry]{Name: "first secrets", Table: "secretsmanager_secret",
+		Key:  func(x *wire.SecretListEntry) (id, order string) { return *x.ARN, *x.Name },
+		List: func([]string) ([]wire.SecretListEntry, error) { return page.OrMore(collect(r)) }})
 }
 
 func list(r *page.Request) (*ui.Page, error) {
@@ -99,10 +78,11 @@ func list(r *page.Request) (*ui.Page, error) {
 	read := func(rows *page.Rows) error {
 		secrets, more, err := first(r)
 		if rows.Search != "" {
-			secrets, more, err = collect(r, input{"Key": "all", "Values": []string{rows.Search}})
+			secrets, more, err = collect(r, wire.Filter{Key: new("all"), Values: []string{rows.Search}})
 		}
 		for _, s := range secrets {
-			rows.Add(s.Name, link(s.Name), s.state(), ui.Text(s.Description), s.changed())
+			rows.Add(*s.Name, link(*s.Name), state(s.DeletedDate), ui.Text(query.Val(s.Description)),
+				ui.Time(query.Val(s.LastChangedDate)))
 		}
 		rows.More = more
 		return err
@@ -120,14 +100,23 @@ func list(r *page.Request) (*ui.Page, error) {
 	return p, nil
 }
 
-func describe(r *page.Request) (s secret, err error) {
-	err = call(r, "secretsmanager:DescribeSecret", input{}, &s)
-	return s, err
+func describe(r *page.Request) (*wire.DescribeSecretOutput, error) {
+	return r.Call[wire.DescribeSecretOutput](&wire.DescribeSecretInput{SecretId: secretID(r)})
+}
+
+// currentVersion returns the ID of the version that programs get, or "".
+func currentVersion(s *wire.DescribeSecretOutput) string {
+	for id, stages := range s.VersionIdsToStages {
+		if slices.Contains(stages, current) {
+			return id
+		}
+	}
+	return ""
 }
 
 func arnOf(r *page.Request, _ string) string {
 	s, _ := describe(r) // the page reports a failure
-	return s.ARN
+	return query.Val(s.ARN)
 }
 
 func detail(r *page.Request) (*ui.Page, error) {
@@ -136,32 +125,40 @@ func detail(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	var d ui.Details
-	d.Add("State", s.state())
-	d.Add("Description", ui.Text(s.Description))
+	d.Add("State", state(s.DeletedDate))
+	d.Add("Description", ui.Text(query.Val(s.Description)))
 	key := ui.Mono(defaultKey)
-	if s.KeyID != "" {
-		key = kms.Link(s.KeyID)
+	if s.KmsKeyId != nil {
+		key = kms.Link(*s.KmsKeyId)
 	}
 	d.Add("KMS key", key)
-	d.Add("Changed", s.changed())
-	d.Add("ARN", ui.Mono(s.ARN))
-	p := &ui.Page{Title: s.Name, Parent: parent, Body: []ui.Component{ui.Box("Details", d)}}
-	if s.DeletedDate != 0 {
+	d.Add("Changed", ui.Time(query.Val(s.LastChangedDate)))
+	d.Add("ARN", ui.Mono(query.Val(s.ARN)))
+	p := &ui.Page{Title: *s.Name, Parent: parent, Body: []ui.Component{ui.Box("Details", d)}}
+	if s.DeletedDate != nil {
+		p.Body = slices.Insert(p.Body, 0, ui.Component(deletionNotice(*s.DeletedDate)))
 		p.Actions = []ui.Action{button(r, "Cancel deletion", "/secrets/restore", "secretsmanager:RestoreSecret").Immediate()}
 		return p, nil
 	}
-	p.Body = append(p.Body, versions(r, &s), tagEditor.Section(r, r.Value("name"), s.Tags, nil), policy(r))
+	p.Body = append(p.Body, versions(r, s), tagEditor.Section(r, r.Value("name"), tagform.From(s.Tags), nil), policy(r))
 	p.Actions = []ui.Action{button(r, "Edit", "/secrets/edit", "secretsmanager:UpdateSecret").As(ui.Primary),
 		button(r, "Delete", "/secrets/delete", "secretsmanager:DeleteSecret").As(ui.Danger)}
 	return p, nil
 }
 
-func versions(r *page.Request, s *secret) ui.Section {
+// deletionNotice gives a range, because only DeleteSecret's answer has the end of the recovery window.
+func deletionNotice(requested time.Time) ui.Notice {
+	day := func(days int) string { return requested.UTC().AddDate(0, 0, days).Format(time.DateOnly) }
+	return ui.Notice{Tone: ui.Bad, Title: "The deletion was requested on " + ui.Time(requested).Text,
+		Text: "The secret is deleted for good when its recovery window ends, between " + day(7) + " and " + day(30) + "."}
+}
+
+func versions(r *page.Request, s *wire.DescribeSecretOutput) ui.Section {
 	t := ui.Table{Label: "Versions", Columns: []string{"Version", "Staging labels", "Value"},
 		Empty: ui.Empty{Text: "No value yet."}}
-	byLabel := func(a, b string) int { return strings.Compare(s.Stages[a][0], s.Stages[b][0]) }
-	for _, id := range slices.SortedFunc(maps.Keys(s.Stages), byLabel) {
-		stages := s.Stages[id]
+	byLabel := func(a, b string) int { return strings.Compare(s.VersionIdsToStages[a][0], s.VersionIdsToStages[b][0]) }
+	for _, id := range slices.SortedFunc(maps.Keys(s.VersionIdsToStages), byLabel) {
+		stages := s.VersionIdsToStages[id]
 		show := button(r, "Show "+stages[0], "/secrets/detail", "secretsmanager:GetSecretValue", "stage", stages[0])
 		buttons := []ui.Action{show.Immediate()}
 		if !slices.Contains(stages, current) {
@@ -173,14 +170,15 @@ func versions(r *page.Request, s *secret) ui.Section {
 }
 
 func reveal(r *page.Request) (page.Outcome, error) {
-	var out struct{ Name, SecretString, SecretBinary string }
-	if err := call(r, "secretsmanager:GetSecretValue", input{"VersionStage": r.FormValue("stage")}, &out); err != nil {
+	stage := r.FormValue("stage")
+	out, err := r.Call[wire.GetSecretValueOutput](&wire.GetSecretValueInput{SecretId: secretID(r), VersionStage: &stage})
+	if err != nil {
 		return page.Outcome{}, err
 	}
-	value := ui.Code{Label: "Value", Text: out.SecretString}
-	if out.SecretBinary != "" {
-		value = ui.Code{Label: "Binary value in base64", Text: out.SecretBinary}
+	value := ui.Code{Label: "Value", Text: query.Val(out.SecretString)}
+	if out.SecretBinary != nil {
+		value = ui.Code{Label: "Binary value in base64", Text: base64.StdEncoding.EncodeToString(out.SecretBinary)}
 	}
-	return page.Outcome{Page: &ui.Page{Title: "Version " + r.FormValue("stage"), Parent: link(out.Name),
-		Body: []ui.Component{value}, Actions: []ui.Action{r.Action("Hide value", link(out.Name).URL, "")}}}, nil
+	return page.Outcome{Page: &ui.Page{Title: "Version " + stage, Parent: link(*out.Name),
+		Body: []ui.Component{value}, Actions: []ui.Action{r.Action("Hide value", link(*out.Name).URL, "")}}}, nil
 }

@@ -4,6 +4,7 @@ package textfield
 
 import (
 	"strings"
+	"unicode"
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -28,4 +29,16 @@ func Value(r *page.Request, name, stored string) string {
 		return stored
 	}
 	return strings.TrimSpace(r.Text(name))
+}
+
+// CheckName returns an error for the field of a new resource's name if that has a character other than ASCII letters,
+// digits and those in others. The APIs' own messages quote a regular expression.
+func CheckName(r *page.Request, field, others string) error {
+	for _, c := range r.Value(field) {
+		if c > unicode.MaxASCII || !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune(others, c) {
+			return page.Invalid(field, "A name cannot contain %q. Use letters from A to Z, digits and %s", string(c),
+				strings.Join(strings.Split(others, ""), " "))
+		}
+	}
+	return nil
 }
