@@ -33,7 +33,9 @@ func TestRoles(t *testing.T) {
 	s.Root.Query("iam:GetInstanceProfile", "InstanceProfileName", "web").Fails(cloud.NoSuchEntity)
 
 	s.Root.Query("iam:CreateInstanceProfile", "InstanceProfileName", "taken").OK()
-	b.Get("/roles/~create").Fill("Name", "taken").Press("Create").
+	unaware := s.Root.AddUser("unaware", servicetest.Policy(`"Effect": "Allow", "Action": "iam:*", "Resource": "*"`,
+		`"Effect": "Deny", "Action": "iam:GetInstanceProfile", "Resource": "*"`))
+	s.Login(unaware).Get("/roles/~create").Fill("Name", "taken").Press("Create").
 		Has("Only 1 of 3 steps succeeded.", "instance profile taken: failed", "instance profile: not done")
 
 	p = b.Get("/roles/~create").Fill("Name", "guest").Check("Another account", true).Changed().

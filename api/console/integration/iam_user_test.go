@@ -24,8 +24,9 @@ func addDevice(t *testing.T, p *consoletest.Page) *consoletest.Page {
 		t.Fatal(err)
 	}
 	now := time.Now()
+	code := iam.MFACode(seed, now)
 	return p.Fill("First code", "1").Fill("Second code", "2").Press("Add").Refused("First code", "six digits").
-		Fill("First code", iam.MFACode(seed, now.Add(-30*time.Second))).Fill("Second code", iam.MFACode(seed, now)).
+		Fill("First code", iam.MFACode(seed, now.Add(-30*time.Second))).Fill("Second code", code[:3]+" "+code[3:]).
 		Press("Add").Has("Added the MFA device")
 }
 
@@ -34,7 +35,7 @@ func TestUsers(t *testing.T) {
 	s := consoletest.New(t)
 	b := s.Login(s.Root)
 	p := b.Get("/users").Has("No users yet").Click("Create user").
-		Fill("Name", consoletest.Hostile).Press("Create").Refused("Name", "constraint").
+		Fill("Name", consoletest.Hostile).Press("Create").Refused("Name", "cannot contain").
 		Fill("Name", "create").Fill("Console password", "short").Press("Create").Refused("Console password", "Password")
 	s.Root.Query("iam:GetUser", "UserName", "create").Fails(cloud.NoSuchEntity)
 	p = p.Fill("Console password", userPassword).Press("Create").
@@ -56,7 +57,7 @@ func TestUsers(t *testing.T) {
 		Fill("Document", document).Press("Add")
 	p.Click("own").Has("a+b <hostile>").Press("Save").Has("Saved the inline policy own.")
 	p.Click("Add inline policy").Fill("Name", "own").Press("Add").Refused("Name", "already exists")
-	p.Click("Attach policy").Fill("Policy", "IAMUserChangePassword").Press("Attach").Has("Attached the policy").
+	p.Click("Attach policy").Fill("Policy", "AmazonS3ReadOnlyAccess").Press("Attach").Has("Attached the policy").
 		Click("Detach").Press("Detach").Has("Detached the policy")
 	s.Root.Query("iam:CreateGroup", "GroupName", "team").OK()
 	s.Root.Query("iam:TagUser", "UserName", "create", "Tags.member.1.Key", "k", "Tags.member.1.Value", "v").OK()
@@ -95,6 +96,7 @@ func TestOwnCredentials(t *testing.T) {
 	p.Click("Create access key").Press("Create").Has("aws_secret_access_key")
 	addDevice(t, p).Click("Remove device").Press("Remove").Has("Removed the MFA device me.")
 	p.Click("Change password").Fill("Current password", userPassword).Fill("New password", userPassword+"2").
+		Fill("New password again", userPassword+"2").
 		Press("Change password").Has("Changed your password.")
 
 	admin.Get("/users/me").Click("Remove password").Press("Remove").Has("No password")

@@ -155,7 +155,7 @@ func TestChangeAndExpiry(t *testing.T) {
 	setPassword(t, s, "ann", nil)
 	b, other := s.Browser(), s.Browser()
 	logIn(other, "first", "ann", password)
-	p := change(logIn(b, "first", "ann", password).Click("Change password"), password, newPassword).Has("Not allowed")
+	p := change(logIn(b, "first", "ann", password).Click("Change password"), password, newPassword).Has("not allowed")
 	policy := []string{"AllowUsersToChangePassword", "true", "MaxPasswordAge", "1"}
 	s.Root.Query("iam:UpdateAccountPasswordPolicy", policy...).OK()
 	change(p, password, newPassword).Has("Changed your password.")

@@ -5,6 +5,7 @@ import (
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/iam/wire"
 	"eucad/store/cloud"
 )
 
@@ -74,7 +75,12 @@ func (s *Server) change(r *page.Request) (user, error) {
 	if err != nil {
 		return user{}, err
 	}
-	if err := r.Do("iam:ChangePassword", "OldPassword", old, "NewPassword", password); err != nil {
+	err = r.Exec(&wire.ChangePasswordInput{OldPassword: &old, NewPassword: &password})
+	if ui.Denied(err) {
+		return user{}, page.AboveForm(ui.Notice{Tone: ui.Warning, Title: "You are not allowed to change your password",
+			Text: "Ask the account's administrator to attach the policy IAMUserChangePassword to your user, or to let " +
+				"all users change their own password in the password policy.", Items: []ui.Value{ui.Text(ui.Failed(err).Text)}})
+	} else if err != nil {
 		return user{}, err
 	}
 	return s.verify(r, password, errStartAgain) // an administrator may have reset it meanwhile

@@ -9,19 +9,18 @@ import (
 type Question struct {
 	Title, Intro, Submit string
 	Done                 string // the message after the call
-	Action               string
-	Params               []string // pairs of names and values, beside the entity's name
+	Input                any    // of the call
 }
 
 // Confirm registers a page below an entity's that asks a question, and makes its call.
 func (k Kind) Confirm(o page.Router, below string, ask func(*page.Request, Ref) Question) {
 	o.Form(k.Route(below), func(r *page.Request) (*ui.Page, error) {
 		q := ask(r, k.Of(r))
-		return &ui.Page{Title: q.Title, Parent: k.Of(r).Link(), Intro: q.Intro,
-			Form: &ui.Form{Submit: q.Submit, Danger: true, Permission: q.Action}}, nil
+		return ui.Confirmation{Verb: q.Submit, Title: q.Title, Parent: k.Of(r).Link(), Effect: q.Intro,
+			Permission: actionOf(q.Input)}.Page(), nil
 	}, func(r *page.Request) (page.Outcome, error) {
 		e := k.Of(r)
 		q := ask(r, e)
-		return page.Done(e.URL(""), "%s", q.Done), e.Do(r, q.Action, q.Params...)
+		return page.Done(e.URL(""), "%s", q.Done), r.Exec(q.Input)
 	})
 }

@@ -13,7 +13,7 @@ type Cleanup func(*page.Request, *Entity) ([]Step, error)
 func (k Kind) RegisterDelete(o page.Router, intro string, cleanup Cleanup) {
 	o.Form(k.Route("/delete"), func(r *page.Request) (*ui.Page, error) {
 		e := k.Of(r)
-		p := &ui.Page{Title: "Delete the " + k.Noun() + " " + e.Name + "?", Parent: e.Link()}
+		c := ui.Confirmation{Verb: "Delete", What: "the " + k.Noun() + " " + e.Name, Parent: e.Link(), Effect: intro}
 		steps, err := e.deletion(r, cleanup)
 		if err == nil {
 			err = Check(r, steps)
@@ -22,12 +22,12 @@ func (k Kind) RegisterDelete(o page.Router, intro string, cleanup Cleanup) {
 		case cloud.FaultCode(err) == cloud.NoSuchEntity:
 			return nil, err
 		case err != nil:
-			p.Intro, p.Body = "You cannot delete this "+k.Noun()+".", []ui.Component{ui.Failed(err)}
-		default:
-			p.Intro, p.Body = intro, []ui.Component{Planned(steps)}
-			p.Form = &ui.Form{Submit: "Delete", Danger: true}
-			e.AddOwner(r, p)
+			c.Effect, c.Body, c.Refused = "You cannot delete this "+k.Noun()+".", []ui.Component{ui.Failed(err)}, true
+			return c.Page(), nil
 		}
+		c.Body = []ui.Component{Planned(steps)}
+		p := c.Page()
+		e.AddOwner(r, p)
 		return p, nil
 	}, func(r *page.Request) (page.Outcome, error) {
 		e := k.Of(r)
@@ -54,13 +54,11 @@ func (e Ref) deletion(r *page.Request, cleanup Cleanup) ([]Step, error) {
 		return nil, err
 	}
 	for _, arn := range attached {
-		steps = append(steps,
-			found.Step("Detach the policy "+NameOf(arn), e.Kind.action("Detach*Policy"), "PolicyArn", arn))
+		steps = append(steps, found.Plan("Detach the policy "+NameOf(arn), e.detachInput(arn)))
 	}
 	inline, err := e.inline(r)
 	for _, name := range inline {
-		steps = append(steps,
-			found.Step("Delete the inline policy "+name, e.Kind.action("Delete*Policy"), "PolicyName", name))
+		steps = append(steps, found.Plan("Delete the inline policy "+name, e.deleteInlineInput(name)))
 	}
-	return append(steps, found.Step("Delete the "+e.Kind.Noun()+" "+e.Name, e.Kind.action("Delete*"))), err
+	return append(steps, found.Plan("Delete the "+e.Kind.Noun()+" "+e.Name, e.deleteInput())), err
 }

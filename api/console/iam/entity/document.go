@@ -27,8 +27,7 @@ func decode(encoded *string) string {
 
 // VersionDocument returns the document of a managed policy's version as it was written.
 func VersionDocument(r *page.Request, arn, version string) (string, error) {
-	out, err := page.Call[wire.GetPolicyVersionOutput](r, "iam:GetPolicyVersion",
-		page.Params("PolicyArn", arn, "VersionId", version))
+	out, err := r.Call[wire.GetPolicyVersionOutput](&wire.GetPolicyVersionInput{PolicyArn: &arn, VersionId: &version})
 	if err != nil {
 		return "", err
 	}
@@ -50,7 +49,9 @@ func DocumentField(document string) ui.Field {
 		Value: Indent(document), Causes: []string{"MalformedPolicyDocument", "PolicySize", "policy size"}}
 }
 
+// checkButton follows a hidden copy of the form's own button, because Enter presses a form's first one.
 var checkButton = ui.Parse(`<div class="actions">` +
+	`<button class="unseen" tabindex="-1" aria-hidden="true"{{if .Disabled}} disabled{{end}}></button>` +
 	`<button name="check" value="true" formnovalidate>Check without saving</button></div>`)
 
 // RegisterEditor registers a form that has a DocumentField for an identity policy, and adds a button that
@@ -59,7 +60,7 @@ func RegisterEditor(o page.Router, path string, build page.Builder, save page.Su
 	editor := func(r *page.Request) (*ui.Page, error) {
 		p, err := build(r)
 		if err == nil && r.May("iam:SimulateCustomPolicy") {
-			p.Form.After = append(p.Form.After, ui.Custom{Template: checkButton})
+			p.Form.After = append(p.Form.After, ui.Custom{Template: checkButton, Data: p.Form})
 		}
 		return p, err
 	}
@@ -68,8 +69,8 @@ func RegisterEditor(o page.Router, path string, build page.Builder, save page.Su
 			return save(r)
 		}
 		// The simulator parses a document by the same rules as the actions that store one.
-		err := r.Do("iam:SimulateCustomPolicy", "ActionNames.member.1", "iam:GetUser",
-			"PolicyInputList.member.1", r.Text("PolicyDocument"))
+		err := r.Exec(&wire.SimulateCustomPolicyInput{ActionNames: []string{"iam:GetUser"},
+			PolicyInputList: []string{r.Text("PolicyDocument")}})
 		if err != nil {
 			return page.Outcome{}, DocumentError(err)
 		}

@@ -39,18 +39,21 @@ func (k Kind) renameForm(r *page.Request) (*ui.Page, error) {
 }
 
 func (k Kind) rename(r *page.Request) (page.Outcome, error) {
-	field := "New" + string(k) + "Name"
-	name := r.Value(field)
-	if name == "" {
-		return page.Outcome{}, page.Invalid(field, "Enter a name.")
+	field, old := "New"+string(k)+"Name", k.Of(r).Name
+	name, err := PostedName(r, field)
+	if err != nil {
+		return page.Outcome{}, err
 	}
-	return page.Done(k.Named(name).URL(""), "Saved the %s %s.", k.Noun(), name),
-		k.Of(r).Do(r, k.action("Update*"), field, name)
+	var in any = &wire.UpdateUserInput{UserName: &old, NewUserName: &name}
+	if k == Group {
+		in = &wire.UpdateGroupInput{GroupName: &old, NewGroupName: &name}
+	}
+	return page.Done(k.Named(name).URL(""), "Saved the %s %s.", k.Noun(), name), r.Exec(in)
 }
 
 func getRole(r *page.Request) (wire.Role, error) {
-	out, err := page.Call[wire.GetRoleOutput](r, "iam:GetRole", Role.Of(r).Params())
-	return query.Val(query.Val(out).Role), err
+	out, err := r.Call[wire.GetRoleOutput](&wire.GetRoleInput{RoleName: new(Role.Of(r).Name)})
+	return query.Val(out.Role), err
 }
 
 func roleForm(r *page.Request) (*ui.Page, error) {
@@ -66,8 +69,7 @@ func editRole(r *page.Request) (page.Outcome, error) {
 	if err != nil {
 		return page.Outcome{}, err
 	}
-	params := Role.Of(r).Params("MaxSessionDuration", r.Value("MaxSessionDuration"))
-	params.Set("Description", textfield.Value(r, "Description", query.Val(role.Description))) // "" removes it
-	_, err = r.Query("iam:UpdateRole", params)
-	return page.Done(Role.Of(r).URL(""), "Saved the role."), err
+	in := &wire.UpdateRoleInput{RoleName: role.RoleName,
+		Description: new(textfield.Value(r, "Description", query.Val(role.Description)))} // "" removes it
+	return page.Done(Role.Of(r).URL(""), "Saved the role."), r.Exec(r.Bind(in, "MaxSessionDuration"))
 }

@@ -67,19 +67,6 @@ func (e Ref) URL(below string, pairs ...string) string {
 // Link returns a link to the entity's page.
 func (e Ref) Link() ui.Value { return ui.Link(e.Name, e.URL("")) }
 
-// Params returns the parameter that names the entity, and further pairs of names and values.
-func (e Ref) Params(pairs ...string) url.Values {
-	params := page.Params(pairs...)
-	params.Set(string(e.Kind)+"Name", e.Name)
-	return params
-}
-
-// Do calls an action on the entity, and drops the answer.
-func (e Ref) Do(r *page.Request, action string, pairs ...string) error {
-	_, err := r.Query(action, e.Params(pairs...))
-	return err
-}
-
 // An Entity is a user, a group or a role. Lists leave out Boundary and Tags.
 type Entity struct {
 	Ref
@@ -111,20 +98,26 @@ func fromRole(r *wire.Role) Entity {
 
 // Get reads the entity. With an error, the result has only its Ref.
 func (e Ref) Get(r *page.Request) (Entity, error) {
-	params := e.Params()
-	if e.Kind == Group { // the answer has its members too
-		params.Set("MaxItems", "1")
+	var found Entity
+	var err error
+	switch e.Kind {
+	case User:
+		var out *wire.GetUserOutput
+		out, err = r.Call[wire.GetUserOutput](&wire.GetUserInput{UserName: &e.Name})
+		found = fromUser(new(query.Val(out.User)))
+	case Group:
+		var out *wire.GetGroupOutput // it has the members too
+		out, err = r.Call[wire.GetGroupOutput](&wire.GetGroupInput{GroupName: &e.Name, MaxItems: new(int64(1))})
+		found = fromGroup(new(query.Val(out.Group)))
+	case Role:
+		var out *wire.GetRoleOutput
+		out, err = r.Call[wire.GetRoleOutput](&wire.GetRoleInput{RoleName: &e.Name})
+		found = fromRole(new(query.Val(out.Role)))
 	}
-	out, err := r.Query(e.Kind.action("Get*"), params)
-	switch out := out.(type) {
-	case *wire.GetUserOutput:
-		return fromUser(out.User), err
-	case *wire.GetGroupOutput:
-		return fromGroup(out.Group), err
-	case *wire.GetRoleOutput:
-		return fromRole(out.Role), err
+	if err != nil {
+		return Entity{Ref: e}, err
 	}
-	return Entity{Ref: e}, err
+	return found, nil
 }
 
 // IsViewer reports whether the entity is who is logged in.

@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -10,33 +11,31 @@ import (
 )
 
 // inline returns the names of the entity's inline policies.
-func (e Ref) inline(r *page.Request) (names []string, err error) {
-	err = Paginate(r, e.Kind.action("List*Policies"), e.Params(), func(out any) (marker *string) {
-		switch out := out.(type) {
-		case *wire.ListUserPoliciesOutput:
-			names, marker = append(names, out.PolicyNames...), out.Marker
-		case *wire.ListGroupPoliciesOutput:
-			names, marker = append(names, out.PolicyNames...), out.Marker
-		case *wire.ListRolePoliciesOutput:
-			names, marker = append(names, out.PolicyNames...), out.Marker
-		}
-		return marker
-	})
-	return names, err
+func (e Ref) inline(r *page.Request) ([]string, error) {
+	switch e.Kind {
+	case User:
+		return r.All(&wire.ListUserPoliciesInput{UserName: &e.Name},
+			func(out *wire.ListUserPoliciesOutput) []string { return out.PolicyNames })
+	case Group:
+		return r.All(&wire.ListGroupPoliciesInput{GroupName: &e.Name},
+			func(out *wire.ListGroupPoliciesOutput) []string { return out.PolicyNames })
+	}
+	return r.All(&wire.ListRolePoliciesInput{RoleName: &e.Name},
+		func(out *wire.ListRolePoliciesOutput) []string { return out.PolicyNames })
 }
 
 // InlineDocument returns the document of an inline policy as it was written.
 func (e Ref) InlineDocument(r *page.Request, name string) (string, error) {
-	out, err := r.Query(e.Kind.action("Get*Policy"), e.Params("PolicyName", name))
-	switch out := out.(type) {
-	case *wire.GetUserPolicyOutput:
+	switch e.Kind {
+	case User:
+		out, err := r.Call[wire.GetUserPolicyOutput](&wire.GetUserPolicyInput{UserName: &e.Name, PolicyName: &name})
 		return decode(out.PolicyDocument), err
-	case *wire.GetGroupPolicyOutput:
-		return decode(out.PolicyDocument), err
-	case *wire.GetRolePolicyOutput:
+	case Group:
+		out, err := r.Call[wire.GetGroupPolicyOutput](&wire.GetGroupPolicyInput{GroupName: &e.Name, PolicyName: &name})
 		return decode(out.PolicyDocument), err
 	}
-	return "", err
+	out, err := r.Call[wire.GetRolePolicyOutput](&wire.GetRolePolicyInput{RoleName: &e.Name, PolicyName: &name})
+	return decode(out.PolicyDocument), err
 }
 
 // InlineLink returns a link to the page of an inline policy.
@@ -52,9 +51,9 @@ func (k Kind) registerInline(o page.Router) {
 	k.Confirm(o, "/inline/delete", func(r *page.Request, e Ref) Question {
 		name := r.Value("policy")
 		return Question{Title: "Delete the inline policy " + name + "?", Submit: "Delete",
-			Intro:  "It will no longer apply to " + e.Name + ", and its document will be lost.",
-			Done:   "Deleted the inline policy " + name + ".",
-			Action: k.action("Delete*Policy"), Params: []string{"PolicyName", name}}
+			Intro: "It will no longer apply to " + e.Name + ", and its document will be lost.",
+			Done:  "Deleted the inline policy " + name + ".",
+			Input: e.deleteInlineInput(name)}
 	})
 }
 
@@ -68,9 +67,10 @@ func (k Kind) createInlineForm(r *page.Request) (*ui.Page, error) {
 
 // createInline refuses a name that is in use, because the API would replace that policy.
 func (k Kind) createInline(r *page.Request) (page.Outcome, error) {
-	e, name := k.Of(r), r.Value("PolicyName")
+	e := k.Of(r)
+	name, nameErr := PostedName(r, "PolicyName")
 	names, err := e.inline(r)
-	if err != nil {
+	if err := cmp.Or(nameErr, err); err != nil {
 		return page.Outcome{}, err
 	}
 	if slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, name) }) {
@@ -88,5 +88,5 @@ func (k Kind) editInlineForm(r *page.Request) (*ui.Page, error) {
 
 func (e Ref) putInline(r *page.Request, name string) (page.Outcome, error) {
 	return page.Done(e.URL(""), "Saved the inline policy %s.", name),
-		e.Do(r, e.Kind.action("Put*Policy"), "PolicyName", name, "PolicyDocument", r.Text("PolicyDocument"))
+		r.Exec(e.putInlineInput(name, r.Text("PolicyDocument")))
 }

@@ -3,16 +3,17 @@ package entity
 import (
 	"cmp"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
 	"eucad/api/console/cache"
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
+	"eucad/api/console/textfield"
 	"eucad/api/console/ui"
 	"eucad/api/iam/wire"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // SimulatorURL is the page of the policy simulator.
@@ -36,14 +37,10 @@ func PolicyLink(arn string) ui.Value {
 	return ui.Link(NameOf(arn), page.URL("/policies/view", "arn", arn))
 }
 
-// Policies returns the account's managed policies, and then AWS's.
-func Policies(r *page.Request, filter url.Values) (all []wire.Policy, err error) {
-	err = Paginate(r, "iam:ListPolicies", filter, func(out any) *string {
-		list := out.(*wire.ListPoliciesOutput)
-		all = append(all, list.Policies...)
-		return list.Marker
-	})
-	return all, err
+// Policies returns those of a scope of ListPolicies: the account's managed policies, and then AWS's.
+func Policies(r *page.Request, scope string) ([]wire.Policy, error) {
+	return r.All(&wire.ListPoliciesInput{Scope: &scope, MaxItems: new(PageSize)},
+		func(out *wire.ListPoliciesOutput) []wire.Policy { return out.Policies })
 }
 
 // AllPolicies returns those of a scope of ListPolicies. Their numbers of attachments can be out of date.
@@ -52,27 +49,24 @@ func AllPolicies(r *page.Request, scope string) ([]wire.Policy, error) {
 		Key: func(x *wire.Policy) (id, order string) {
 			return *x.PolicyId, fmt.Sprint(IsAWSManaged(*x.Arn), strings.ToLower(*x.PolicyName))
 		},
-		List: func([]string) ([]wire.Policy, error) { return Policies(r, page.Params("Scope", scope)) }})
+		List: func([]string) ([]wire.Policy, error) { return Policies(r, scope) }})
 }
 
 // attached returns the ARNs of the entity's managed policies.
-func (e Ref) attached(r *page.Request) (arns []string, err error) {
-	err = Paginate(r, e.Kind.action("ListAttached*Policies"), e.Params(), func(out any) (marker *string) {
-		var policies []wire.AttachedPolicy
-		switch out := out.(type) {
-		case *wire.ListAttachedUserPoliciesOutput:
-			policies, marker = out.AttachedPolicies, out.Marker
-		case *wire.ListAttachedGroupPoliciesOutput:
-			policies, marker = out.AttachedPolicies, out.Marker
-		case *wire.ListAttachedRolePoliciesOutput:
-			policies, marker = out.AttachedPolicies, out.Marker
-		}
-		for _, p := range policies {
-			arns = append(arns, query.Val(p.PolicyArn))
-		}
-		return marker
-	})
-	return arns, err
+func (e Ref) attached(r *page.Request) ([]string, error) {
+	arns := func(all []wire.AttachedPolicy) []string {
+		return service.Convert(all, func(p *wire.AttachedPolicy) string { return *p.PolicyArn })
+	}
+	switch e.Kind {
+	case User:
+		return r.All(&wire.ListAttachedUserPoliciesInput{UserName: &e.Name},
+			func(out *wire.ListAttachedUserPoliciesOutput) []string { return arns(out.AttachedPolicies) })
+	case Group:
+		return r.All(&wire.ListAttachedGroupPoliciesInput{GroupName: &e.Name},
+			func(out *wire.ListAttachedGroupPoliciesOutput) []string { return arns(out.AttachedPolicies) })
+	}
+	return r.All(&wire.ListAttachedRolePoliciesInput{RoleName: &e.Name},
+		func(out *wire.ListAttachedRolePoliciesOutput) []string { return arns(out.AttachedPolicies) })
 }
 
 // RegisterPolicies adds the pages that change an entity's managed and inline policies.
@@ -80,14 +74,14 @@ func (k Kind) RegisterPolicies(o page.Router) {
 	o.Form(k.Route("/policies/attach"), k.attachForm, func(r *page.Request) (page.Outcome, error) {
 		e, arn := k.Of(r), r.Value("PolicyArn")
 		return page.Done(e.URL(""), "Attached the policy %s.", NameOf(arn)),
-			page.InField("PolicyArn", e.Do(r, k.action("Attach*Policy"), "PolicyArn", arn))
+			page.InField("PolicyArn", r.Exec(e.attachInput(arn)))
 	})
 	k.Confirm(o, "/policies/detach", func(r *page.Request, e Ref) Question {
 		arn := r.Value("arn")
 		return Question{Title: "Detach the policy " + NameOf(arn) + "?", Submit: "Detach",
-			Intro:  "It will no longer apply to " + e.Name + ". The policy is not deleted.",
-			Done:   "Detached the policy " + NameOf(arn) + ".",
-			Action: k.action("Detach*Policy"), Params: []string{"PolicyArn", arn}}
+			Intro: "It will no longer apply to " + e.Name + ". The policy is not deleted.",
+			Done:  "Detached the policy " + NameOf(arn) + ".",
+			Input: e.detachInput(arn)}
 	})
 	k.registerInline(o)
 }
@@ -176,11 +170,24 @@ func (e *Entity) Grant(r *page.Request) []Step {
 	if name == "" {
 		return nil
 	}
-	return []Step{e.Step("Attach the policy "+name, e.Kind.action("Attach*Policy"), "PolicyArn", awsPolicies+name)}
+	return []Step{e.Attach(name)}
+}
+
+// Attach returns the step that attaches one of AWS's policies.
+func (e *Entity) Attach(name string) Step {
+	return e.Plan("Attach the policy "+name, e.attachInput(awsPolicies+name))
 }
 
 // NameField is the field for the name of a new entity or policy.
 func NameField(parameter string) ui.Field {
 	return ui.Field{Name: parameter, Label: "Name", Required: true, Causes: []string{"EntityAlreadyExists", parameter},
 		Help: "Letters, digits and + = , . @ _ -"}
+}
+
+// PostedName returns the value of a NameField, or why IAM would refuse it.
+func PostedName(r *page.Request, field string) (string, error) {
+	if r.Value(field) == "" {
+		return "", page.Invalid(field, "Enter a name.")
+	}
+	return r.Value(field), textfield.CheckName(r, field, "+=,.@_-")
 }

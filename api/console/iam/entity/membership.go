@@ -4,6 +4,7 @@ import (
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/iam/wire"
 )
 
 // other returns the kind at the other end of a membership.
@@ -29,14 +30,14 @@ func (k Kind) RegisterMemberships(o page.Router) {
 		e, other := k.Of(r), r.Value(parameter)
 		user, group := e.pair(other)
 		return page.Done(e.URL(""), "Added %s to the group %s.", user, group),
-			page.InField(parameter, e.Do(r, "iam:AddUserToGroup", parameter, other))
+			page.InField(parameter, r.Exec(&wire.AddUserToGroupInput{UserName: &user, GroupName: &group}))
 	})
 	k.Confirm(o, "/memberships/remove", func(r *page.Request, e Ref) Question {
 		user, group := e.pair(r.Value("name"))
 		return Question{Title: "Remove " + user + " from the group " + group + "?", Submit: "Remove",
-			Intro:  "The group's policies will no longer apply to the user. Nothing is deleted.",
-			Done:   "Removed " + user + " from the group " + group + ".",
-			Action: "iam:RemoveUserFromGroup", Params: []string{parameter, r.Value("name")}}
+			Intro: "The group's policies will no longer apply to the user. Nothing is deleted.",
+			Done:  "Removed " + user + " from the group " + group + ".",
+			Input: &wire.RemoveUserFromGroupInput{UserName: &user, GroupName: &group}}
 	})
 }
 
@@ -98,5 +99,6 @@ func (e *Entity) MembershipSection(r *page.Request) ui.Section {
 
 // Leave returns the step that removes a user from a group.
 func Leave(user Ref, group *Entity) Step {
-	return group.Step("Remove "+user.Name+" from the group "+group.Name, "iam:RemoveUserFromGroup", "UserName", user.Name)
+	return group.Plan("Remove "+user.Name+" from the group "+group.Name,
+		&wire.RemoveUserFromGroupInput{UserName: &user.Name, GroupName: &group.Name})
 }

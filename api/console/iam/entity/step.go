@@ -3,6 +3,7 @@ package entity
 import (
 	"fmt"
 	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -17,14 +18,19 @@ import (
 type Step struct {
 	Text   string // an imperative, such as "Delete the password"
 	Action string
-	Params url.Values
+	Input  any        // of Action
+	Params url.Values // in its place; see params.go
 	On     *Entity    // what the action is authorized on
 	Keys   authz.Keys // condition keys other than those of On
 }
 
-// Step returns a step that calls an action on the entity.
-func (e *Entity) Step(text, action string, pairs ...string) Step {
-	return Step{Text: text, Action: action, Params: e.Params(pairs...), On: e}
+// Plan returns a step that calls the action whose input is in, and is authorized on the entity.
+func (e *Entity) Plan(text string, in any) Step {
+	s := Step{Text: text, Action: actionOf(in), Input: in, On: e}
+	if arn := reflect.ValueOf(in).Elem().FieldByName("PolicyArn"); arn.IsValid() {
+		s.Keys.Add("iam:PolicyARN", arn.Elem().String())
+	}
+	return s
 }
 
 // Check returns the denial of the first step that the user's policies do not allow. It lets a change
@@ -53,7 +59,7 @@ func Run(r *page.Request, steps []Step, done page.Outcome, partial string) (page
 		return page.Outcome{}, err
 	}
 	for i, s := range steps {
-		if _, err := r.Query(s.Action, s.Params); err != nil && i == 0 {
+		if err := r.Exec(s.Input); err != nil && i == 0 {
 			return page.Outcome{}, err
 		} else if err != nil {
 			outcome := page.Partly(partial, fmt.Sprintf("Only %d of %d steps succeeded.", i, len(steps)), err)

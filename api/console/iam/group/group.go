@@ -5,6 +5,7 @@ import (
 	"eucad/api/console/iam/entity"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/iam/wire"
 	"eucad/store/cloud"
 )
 
@@ -37,8 +38,13 @@ func createForm(*page.Request) (*ui.Page, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	g := kind.New(r, r.Value("GroupName"))
-	steps := append([]entity.Step{g.Step("Create the group "+g.Name, "iam:CreateGroup")}, g.Grant(r)...)
+	name, err := entity.PostedName(r, "GroupName")
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	g := kind.New(r, name)
+	steps := append([]entity.Step{g.Plan("Create the group "+name, &wire.CreateGroupInput{GroupName: &name})},
+		g.Grant(r)...)
 	return entity.Run(r, steps, page.Done(g.URL(""), "Created the group %s.", g.Name), g.URL(""))
 }
 

@@ -21,10 +21,12 @@ func deletion(r *page.Request) (p *wire.Policy, steps []entity.Step, err error) 
 		var all []wire.PolicyVersion
 		all, err = versions(r, query.Val(p.Arn))
 		for _, id := range unused(all) {
-			steps = append(steps, step(p, "Delete the version "+id, "iam:DeletePolicyVersion", "VersionId", id))
+			steps = append(steps, step(p, "Delete the version "+id,
+				&wire.DeletePolicyVersionInput{PolicyArn: p.Arn, VersionId: &id}))
 		}
 	}
-	return p, append(steps, step(p, "Delete the policy "+query.Val(p.PolicyName), "iam:DeletePolicy")), err
+	return p, append(steps, step(p, "Delete the policy "+query.Val(p.PolicyName),
+		&wire.DeletePolicyInput{PolicyArn: p.Arn})), err
 }
 
 func deleteForm(r *page.Request) (*ui.Page, error) {
@@ -33,14 +35,13 @@ func deleteForm(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	arn := query.Val(policy.Arn)
-	p := &ui.Page{Title: "Delete the policy " + entity.NameOf(arn) + "?", Parent: entity.PolicyLink(arn)}
+	c := ui.Confirmation{Verb: "Delete", What: "the policy " + entity.NameOf(arn), Parent: entity.PolicyLink(arn),
+		Effect: "Nobody uses this policy, so no permissions change.", Body: []ui.Component{entity.Planned(steps)},
+		Permission: "iam:DeletePolicy"}
 	if inUse(policy) {
-		p.Intro, p.Body = "The policy is in use. Detach it first.", []ui.Component{useSection(r, arn)}
-		return p, nil
+		c.Effect, c.Body, c.Refused = "The policy is in use. Detach it first.", []ui.Component{useSection(r, arn)}, true
 	}
-	p.Intro, p.Body = "Nobody uses this policy, so no permissions change.", []ui.Component{entity.Planned(steps)}
-	p.Form = &ui.Form{Submit: "Delete", Danger: true, Permission: "iam:DeletePolicy"}
-	return p, nil
+	return c.Page(), nil
 }
 
 func remove(r *page.Request) (page.Outcome, error) {

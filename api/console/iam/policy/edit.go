@@ -18,8 +18,12 @@ func createForm(*page.Request) (*ui.Page, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	out, err := page.Call[wire.CreatePolicyOutput](r, "iam:CreatePolicy", page.Params("PolicyName", r.Value("PolicyName"),
-		"Description", r.Value("Description"), "PolicyDocument", r.Text("PolicyDocument")))
+	name, err := entity.PostedName(r, "PolicyName")
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	out, err := r.Call[wire.CreatePolicyOutput](&wire.CreatePolicyInput{PolicyName: &name,
+		Description: r.Optional("Description"), PolicyDocument: new(r.Text("PolicyDocument"))})
 	if err != nil {
 		return page.Outcome{}, err
 	}
@@ -61,22 +65,24 @@ func edit(r *page.Request) (page.Outcome, error) {
 		return page.Outcome{}, err
 	}
 	arn, document := query.Val(policy.Arn), r.Text("PolicyDocument")
+	next := entity.PolicyLink(arn).URL
+	if !r.Edited("PolicyDocument") { // a copy of the current version could displace an older one
+		return page.Done(next, "You did not change the document, so no version was added."), nil
+	}
 	var steps []entity.Step
 	if old := r.Value("Replace"); old != "" {
 		if err := checkDocument(document); err != nil { // a typing error must not cost a version
 			return page.Outcome{}, err
 		}
-		steps = append(steps, step(policy, "Delete the version "+old, "iam:DeletePolicyVersion", "VersionId", old))
+		steps = append(steps, step(policy, "Delete the version "+old,
+			&wire.DeletePolicyVersionInput{PolicyArn: &arn, VersionId: &old}))
 	}
-	steps = append(steps, step(policy, "Save the new version", "iam:CreatePolicyVersion",
-		"PolicyDocument", document, "SetAsDefault", "true"))
-	next := entity.PolicyLink(arn).URL
+	steps = append(steps, step(policy, "Save the new version",
+		&wire.CreatePolicyVersionInput{PolicyArn: &arn, PolicyDocument: &document, SetAsDefault: new(true)}))
 	return entity.Run(r, steps, page.Done(next, "Saved a new version."), next)
 }
 
 // step returns a step that calls an action on a policy.
-func step(p *wire.Policy, text, action string, pairs ...string) entity.Step {
-	arn := query.Val(p.Arn)
-	return entity.Step{Text: text, Action: action, Params: page.Params(append(pairs, "PolicyArn", arn)...),
-		On: &entity.Entity{ARN: arn, Tags: p.Tags}}
+func step(p *wire.Policy, text string, in any) entity.Step {
+	return (&entity.Entity{ARN: *p.Arn, Tags: p.Tags}).Plan(text, in)
 }

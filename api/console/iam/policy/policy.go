@@ -3,7 +3,6 @@ package policy
 
 import (
 	"cmp"
-	"net/url"
 	"slices"
 
 	"eucad/api/console/cache"
@@ -32,11 +31,8 @@ func Register(o page.Router) {
 var parent = ui.Link("Policies", "/policies")
 
 func get(r *page.Request) (*wire.Policy, error) {
-	out, err := page.Call[wire.GetPolicyOutput](r, "iam:GetPolicy", page.Params("PolicyArn", r.Value("arn")))
-	if err != nil {
-		return nil, err
-	}
-	return out.Policy, nil
+	out, err := r.Call[wire.GetPolicyOutput](&wire.GetPolicyInput{PolicyArn: r.Optional("arn")})
+	return out.Policy, err
 }
 
 // countAttachments updates the visible rows. Users, groups and roles hold the attachments.
@@ -44,7 +40,7 @@ func countAttachments(r *page.Request, rows []ui.Row) (err error) {
 	ids := service.Convert(rows, func(row *ui.Row) string { return row.ID })
 	var current []wire.Policy
 	if len(ids) > 0 {
-		r.Only(ids, func() { current, err = entity.Policies(r, url.Values{}) })
+		r.Only(ids, func() { current, err = entity.Policies(r, "All") })
 	}
 	for _, p := range current {
 		if at := slices.Index(ids, *p.PolicyId); at >= 0 {
@@ -59,7 +55,7 @@ func list(r *page.Request) (*ui.Page, error) {
 	read := func(rows *page.Rows) error {
 		all, err := entity.AllPolicies(r, "All")
 		if rows.Volatile {
-			all, err = entity.Policies(r, url.Values{})
+			all, err = entity.Policies(r, "All")
 		}
 		for _, p := range all {
 			arn := query.Val(p.Arn)
@@ -110,23 +106,23 @@ func useSection(r *page.Request, arn string) ui.Section {
 	t := ui.Table{Label: "Used by", Columns: []string{"Name", "Type", "Used as"},
 		Empty: ui.Empty{Text: "Not in use. Attach it on the page of a user, group or role."}}
 	read := func(filter, use string) error {
-		add := func(k entity.Kind, name *string) {
-			t.Add("", k.Named(query.Val(name)).Link(), ui.Text(string(k)), ui.Text(use))
-		}
-		params := page.Params("PolicyArn", arn, "PolicyUsageFilter", filter)
-		return entity.Paginate(r, "iam:ListEntitiesForPolicy", params, func(out any) *string {
-			list := out.(*wire.ListEntitiesForPolicyOutput)
-			for _, u := range list.PolicyUsers {
-				add(entity.User, u.UserName)
+		in := &wire.ListEntitiesForPolicyInput{PolicyArn: &arn, PolicyUsageFilter: &filter, MaxItems: new(entity.PageSize)}
+		all, err := r.All(in, func(out *wire.ListEntitiesForPolicyOutput) (found []entity.Ref) {
+			for _, u := range out.PolicyUsers {
+				found = append(found, entity.User.Named(*u.UserName))
 			}
-			for _, g := range list.PolicyGroups {
-				add(entity.Group, g.GroupName)
+			for _, g := range out.PolicyGroups {
+				found = append(found, entity.Group.Named(*g.GroupName))
 			}
-			for _, role := range list.PolicyRoles {
-				add(entity.Role, role.RoleName)
+			for _, role := range out.PolicyRoles {
+				found = append(found, entity.Role.Named(*role.RoleName))
 			}
-			return list.Marker
+			return found
 		})
+		for _, e := range all {
+			t.Add("", e.Link(), ui.Text(string(e.Kind)), ui.Text(use))
+		}
+		return err
 	}
 	err := cmp.Or(read("PermissionsPolicy", "Attached policy"), read("PermissionsBoundary", "Permissions boundary"))
 	return entity.Section("Used by", t, err)

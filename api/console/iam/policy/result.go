@@ -2,7 +2,6 @@ package policy
 
 import (
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -96,7 +95,8 @@ func (s *sources) find(id string) source {
 	}
 	used, _ := page.Cached(s.r, "attached policies named "+id, cache.Tables("iam_policy", "iam_entity"),
 		func() ([]wire.Policy, error) {
-			all, err := entity.Policies(s.r, url.Values{"OnlyAttached": {"true"}})
+			all, err := s.r.All(&wire.ListPoliciesInput{OnlyAttached: new(true), MaxItems: new(entity.PageSize)},
+				func(out *wire.ListPoliciesOutput) []wire.Policy { return out.Policies })
 			all = slices.DeleteFunc(all, func(p wire.Policy) bool { return query.Val(p.PolicyName) != id })
 			return slices.Clone(all), err
 		})

@@ -1,9 +1,7 @@
 package policy
 
 import (
-	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -102,57 +100,57 @@ func simulate(r *page.Request) (ui.Section, error) {
 		document = ""
 	}
 	actions := strings.Fields(strings.ReplaceAll(r.Value("actions"), ",", " "))
-	action := "iam:SimulatePrincipalPolicy"
 	switch {
 	case len(actions) == 0 || len(actions) > maxActions:
 		return ui.Section{}, page.Invalid("actions", "Enter 1 to %d actions.", maxActions)
 	case principal == "" && document == "":
 		return ui.Section{}, page.Invalid("principal", "Choose a user, group or role, or enter a document.")
-	case principal == "":
-		action = "iam:SimulateCustomPolicy"
 	}
-	params := page.Members(page.Params("PolicySourceArn", principal, "PolicyInputList.member.1", document,
-		"ResourceArns.member.1", r.Value("resource")), "ActionNames.member", actions)
-	if err := addContext(params, r.Text("context")); err != nil {
+	entries, err := contextEntries(r.Text("context"))
+	if err != nil {
 		return ui.Section{}, err
 	}
 	var results []wire.EvaluationResult
-	err := entity.Paginate(r, action, params, func(out any) (marker *string) {
-		switch out := out.(type) {
-		case *wire.SimulateCustomPolicyOutput:
-			results, marker = append(results, out.EvaluationResults...), out.Marker
-		case *wire.SimulatePrincipalPolicyOutput:
-			results, marker = append(results, out.EvaluationResults...), out.Marker
-		}
-		return marker
-	})
+	documents, resources := listOf(document), listOf(r.Value("resource"))
+	if principal == "" {
+		results, err = r.All(&wire.SimulateCustomPolicyInput{ActionNames: actions, PolicyInputList: documents,
+			ResourceArns: resources, ContextEntries: entries},
+			func(out *wire.SimulateCustomPolicyOutput) []wire.EvaluationResult { return out.EvaluationResults })
+	} else {
+		results, err = r.All(&wire.SimulatePrincipalPolicyInput{PolicySourceArn: &principal, ActionNames: actions,
+			PolicyInputList: documents, ResourceArns: resources, ContextEntries: entries},
+			func(out *wire.SimulatePrincipalPolicyOutput) []wire.EvaluationResult { return out.EvaluationResults })
+	}
 	if err != nil {
 		return ui.Section{}, entity.DocumentError(err)
 	}
 	return resultSection(&sources{r: r, principal: principal, document: document}, results), nil
 }
 
-// addContext adds lines of KEY=VALUE as ContextEntries. Conditions convert strings to the type that they compare.
-func addContext(params url.Values, text string) error {
-	var names []string
-	values := map[string][]string{}
+// listOf returns a list of one text, or nil for "".
+func listOf(text string) []string {
+	if text == "" {
+		return nil
+	}
+	return []string{text}
+}
+
+// contextEntries reads lines of KEY=VALUE. Conditions convert strings to the type that they compare.
+func contextEntries(text string) (all []wire.ContextEntry, _ error) {
+	index := map[string]int{}
 	for line := range strings.Lines(text) {
 		name, value, ok := strings.Cut(line, "=")
 		if name = strings.TrimSpace(name); !ok && name == "" {
 			continue
 		} else if !ok {
-			return page.Invalid("context", "Each line must have the form KEY=VALUE.")
+			return nil, page.Invalid("context", "Each line must have the form KEY=VALUE.")
 		}
-		if values[name] == nil {
-			names = append(names, name)
+		if _, ok := index[name]; !ok {
+			index[name] = len(all)
+			all = append(all, wire.ContextEntry{ContextKeyName: &name, ContextKeyType: new("stringList")})
 		}
-		values[name] = append(values[name], strings.TrimSpace(value))
+		e := &all[index[name]]
+		e.ContextKeyValues = append(e.ContextKeyValues, strings.TrimSpace(value))
 	}
-	for i, name := range names {
-		entry := fmt.Sprintf("ContextEntries.member.%d.", i+1)
-		params.Set(entry+"ContextKeyName", name)
-		params.Set(entry+"ContextKeyType", "stringList")
-		page.Members(params, entry+"ContextKeyValues.member", values[name])
-	}
-	return nil
+	return all, nil
 }

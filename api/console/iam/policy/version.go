@@ -27,13 +27,9 @@ func checkDocument(document string) error {
 }
 
 // versions returns a policy's versions, the newest first.
-func versions(r *page.Request, arn string) (all []wire.PolicyVersion, err error) {
-	err = entity.Paginate(r, "iam:ListPolicyVersions", page.Params("PolicyArn", arn), func(out any) *string {
-		list := out.(*wire.ListPolicyVersionsOutput)
-		all = append(all, list.Versions...)
-		return list.Marker
-	})
-	return all, err
+func versions(r *page.Request, arn string) ([]wire.PolicyVersion, error) {
+	return r.All(&wire.ListPolicyVersionsInput{PolicyArn: &arn},
+		func(out *wire.ListPolicyVersionsOutput) []wire.PolicyVersion { return out.Versions })
 }
 
 // unused returns the IDs of all versions but the default one.
@@ -66,17 +62,17 @@ func versionSection(r *page.Request, arn string) ui.Section {
 func useVersion(r *page.Request) (page.Outcome, error) {
 	arn, id := r.Value("arn"), r.Value("version")
 	return page.Done(entity.PolicyLink(arn).URL, "The version %s is now in use.", id),
-		r.Do("iam:SetDefaultPolicyVersion", "PolicyArn", arn, "VersionId", id)
+		r.Exec(&wire.SetDefaultPolicyVersionInput{PolicyArn: &arn, VersionId: &id})
 }
 
 func deleteVersionForm(r *page.Request) (*ui.Page, error) {
-	return &ui.Page{Title: "Delete the version " + r.Value("version") + "?", Parent: entity.PolicyLink(r.Value("arn")),
-		Intro: "Its document will be lost. No permissions change.",
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: "iam:DeletePolicyVersion"}}, nil
+	return ui.Confirmation{Verb: "Delete", What: "the version " + r.Value("version"),
+		Parent: entity.PolicyLink(r.Value("arn")), Effect: "Its document will be lost. No permissions change.",
+		Permission: "iam:DeletePolicyVersion"}.Page(), nil
 }
 
 func deleteVersion(r *page.Request) (page.Outcome, error) {
 	arn, id := r.Value("arn"), r.Value("version")
 	return page.Done(entity.PolicyLink(arn).URL, "Deleted the version %s.", id),
-		r.Do("iam:DeletePolicyVersion", "PolicyArn", arn, "VersionId", id)
+		r.Exec(&wire.DeletePolicyVersionInput{PolicyArn: &arn, VersionId: &id})
 }

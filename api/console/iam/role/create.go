@@ -8,6 +8,7 @@ import (
 	"eucad/api/console/iam/entity"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/iam/wire"
 )
 
 // The values of the field Trust.
@@ -54,7 +55,11 @@ func createForm(r *page.Request) (*ui.Page, error) {
 }
 
 func create(r *page.Request) (page.Outcome, error) {
-	role := kind.New(r, r.Value("RoleName"))
+	name, err := entity.PostedName(r, "RoleName")
+	if err != nil {
+		return page.Outcome{}, err
+	}
+	role := kind.New(r, name)
 	var trust string
 	var profile []entity.Step
 	switch r.Value("Trust") {
@@ -65,6 +70,9 @@ func create(r *page.Request) (page.Outcome, error) {
 		if err := entity.Check(r, []entity.Step{pass}); err != nil {
 			return page.Outcome{}, err
 		}
+		if r.Exec(&wire.GetInstanceProfileInput{InstanceProfileName: &name}) == nil { // the role would be left without one
+			return page.Outcome{}, page.Invalid("RoleName", "A role or an instance profile with this name already exists.")
+		}
 	case trustAccount:
 		account := r.Value("Account")
 		if len(account) != accountDigits || strings.Trim(account, "0123456789") != "" {
@@ -74,8 +82,8 @@ func create(r *page.Request) (page.Outcome, error) {
 	default:
 		trust = r.Text("PolicyDocument")
 	}
-	steps := append([]entity.Step{role.Step("Create the role "+role.Name, "iam:CreateRole",
-		"AssumeRolePolicyDocument", trust, "Description", r.Value("Description"))}, role.Grant(r)...)
+	steps := append([]entity.Step{role.Plan("Create the role "+name, &wire.CreateRoleInput{RoleName: &name,
+		AssumeRolePolicyDocument: &trust, Description: r.Optional("Description")})}, role.Grant(r)...)
 	return entity.Run(r, append(steps, profile...), page.Done(role.URL(""), "Created the role %s.", role.Name),
 		role.URL(""))
 }
@@ -83,9 +91,9 @@ func create(r *page.Request) (page.Outcome, error) {
 func profileCreation(r *page.Request, role entity.Ref) []entity.Step {
 	profile := &entity.Entity{ARN: entity.ARN(r, "instance-profile", role.Name)}
 	return []entity.Step{
-		{Text: "Create the instance profile " + role.Name, Action: "iam:CreateInstanceProfile", On: profile,
-			Params: page.Params("InstanceProfileName", role.Name)},
-		{Text: "Add the role to the instance profile", Action: "iam:AddRoleToInstanceProfile", On: profile,
-			Params: role.Params("InstanceProfileName", role.Name)},
+		profile.Plan("Create the instance profile "+role.Name,
+			&wire.CreateInstanceProfileInput{InstanceProfileName: &role.Name}),
+		profile.Plan("Add the role to the instance profile",
+			&wire.AddRoleToInstanceProfileInput{InstanceProfileName: &role.Name, RoleName: &role.Name}),
 	}
 }

@@ -43,13 +43,9 @@ func detail(r *page.Request) (*ui.Page, error) {
 	return p, nil
 }
 
-func instanceProfiles(r *page.Request, role entity.Ref) (all []wire.InstanceProfile, err error) {
-	err = entity.Paginate(r, "iam:ListInstanceProfilesForRole", role.Params(), func(out any) *string {
-		list := out.(*wire.ListInstanceProfilesForRoleOutput)
-		all = append(all, list.InstanceProfiles...)
-		return list.Marker
-	})
-	return all, err
+func instanceProfiles(r *page.Request, role entity.Ref) ([]wire.InstanceProfile, error) {
+	return r.All(&wire.ListInstanceProfilesForRoleInput{RoleName: &role.Name},
+		func(out *wire.ListInstanceProfilesForRoleOutput) []wire.InstanceProfile { return out.InstanceProfiles })
 }
 
 func trustForm(r *page.Request) (*ui.Page, error) {
@@ -62,8 +58,8 @@ func trustForm(r *page.Request) (*ui.Page, error) {
 
 func setTrust(r *page.Request) (page.Outcome, error) {
 	role := kind.Of(r)
-	return page.Done(role.URL(""), "Saved the trust policy."),
-		page.InField("PolicyDocument", role.Do(r, "iam:UpdateAssumeRolePolicy", "PolicyDocument", r.Text("PolicyDocument")))
+	err := r.Exec(&wire.UpdateAssumeRolePolicyInput{RoleName: &role.Name, PolicyDocument: new(r.Text("PolicyDocument"))})
+	return page.Done(role.URL(""), "Saved the trust policy."), page.InField("PolicyDocument", err)
 }
 
 // cleanup also deletes the instance profile that has the role's name, which the console creates with a role.
@@ -71,11 +67,11 @@ func cleanup(r *page.Request, role *entity.Entity) (steps []entity.Step, err err
 	profiles, err := instanceProfiles(r, role.Ref)
 	for _, p := range profiles {
 		name, on := query.Val(p.InstanceProfileName), &entity.Entity{ARN: query.Val(p.Arn), Tags: p.Tags}
-		steps = append(steps, entity.Step{Text: "Remove the role from the instance profile " + name, On: on,
-			Action: "iam:RemoveRoleFromInstanceProfile", Params: role.Params("InstanceProfileName", name)})
+		steps = append(steps, on.Plan("Remove the role from the instance profile "+name,
+			&wire.RemoveRoleFromInstanceProfileInput{InstanceProfileName: &name, RoleName: &role.Name}))
 		if name == role.Name {
-			steps = append(steps, entity.Step{Text: "Delete the instance profile " + name, On: on,
-				Action: "iam:DeleteInstanceProfile", Params: page.Params("InstanceProfileName", name)})
+			steps = append(steps, on.Plan("Delete the instance profile "+name,
+				&wire.DeleteInstanceProfileInput{InstanceProfileName: &name}))
 		}
 	}
 	return steps, err

@@ -13,31 +13,27 @@ func registerKeys(o page.Router) {
 	o.Action(kind.Route("/keys/activate"), func(r *page.Request) (page.Outcome, error) {
 		u, id := kind.Of(r), r.Value("id")
 		return page.Done(u.URL(""), "Activated the access key %s.", id),
-			u.Do(r, "iam:UpdateAccessKey", "AccessKeyId", id, "Status", "Active")
+			r.Exec(&wire.UpdateAccessKeyInput{UserName: &u.Name, AccessKeyId: &id, Status: new("Active")})
 	})
-	kind.Confirm(o, "/keys/deactivate", func(r *page.Request, _ entity.Ref) entity.Question {
+	kind.Confirm(o, "/keys/deactivate", func(r *page.Request, u entity.Ref) entity.Question {
 		id := r.Value("id")
 		return entity.Question{Title: "Deactivate the access key " + id + "?", Submit: "Deactivate",
-			Intro:  "Programs that use it will be refused until you activate it again.",
-			Done:   "Deactivated the access key " + id + ".",
-			Action: "iam:UpdateAccessKey", Params: []string{"AccessKeyId", id, "Status", "Inactive"}}
+			Intro: "Programs that use it will be refused until you activate it again.",
+			Done:  "Deactivated the access key " + id + ".",
+			Input: &wire.UpdateAccessKeyInput{UserName: &u.Name, AccessKeyId: &id, Status: new("Inactive")}}
 	})
-	kind.Confirm(o, "/keys/delete", func(r *page.Request, _ entity.Ref) entity.Question {
+	kind.Confirm(o, "/keys/delete", func(r *page.Request, u entity.Ref) entity.Question {
 		id := r.Value("id")
 		return entity.Question{Title: "Delete the access key " + id + "?", Submit: "Delete",
-			Intro:  "Programs that use it will be refused. It cannot be restored.",
-			Done:   "Deleted the access key " + id + ".",
-			Action: "iam:DeleteAccessKey", Params: []string{"AccessKeyId", id}}
+			Intro: "Programs that use it will be refused. It cannot be restored.",
+			Done:  "Deleted the access key " + id + ".",
+			Input: &wire.DeleteAccessKeyInput{UserName: &u.Name, AccessKeyId: &id}}
 	})
 }
 
-func accessKeys(r *page.Request, u entity.Ref) (all []wire.AccessKeyMetadata, err error) {
-	err = entity.Paginate(r, "iam:ListAccessKeys", u.Params(), func(out any) *string {
-		list := out.(*wire.ListAccessKeysOutput)
-		all = append(all, list.AccessKeyMetadata...)
-		return list.Marker
-	})
-	return all, err
+func accessKeys(r *page.Request, u entity.Ref) ([]wire.AccessKeyMetadata, error) {
+	return r.All(&wire.ListAccessKeysInput{UserName: &u.Name},
+		func(out *wire.ListAccessKeysOutput) []wire.AccessKeyMetadata { return out.AccessKeyMetadata })
 }
 
 func keySection(r *page.Request, u *entity.Entity) ui.Section {
@@ -57,7 +53,7 @@ func keySection(r *page.Request, u *entity.Entity) ui.Section {
 }
 
 func lastUse(r *page.Request, id string) ui.Value {
-	out, err := page.Call[wire.GetAccessKeyLastUsedOutput](r, "iam:GetAccessKeyLastUsed", page.Params("AccessKeyId", id))
+	out, err := r.Call[wire.GetAccessKeyLastUsedOutput](&wire.GetAccessKeyLastUsedInput{AccessKeyId: &id})
 	if err != nil {
 		return ui.Text(ui.Failed(err).Title)
 	}
@@ -76,7 +72,7 @@ func createKeyForm(r *page.Request) (*ui.Page, error) {
 
 func createKey(r *page.Request) (page.Outcome, error) {
 	u := kind.Of(r)
-	out, err := page.Call[wire.CreateAccessKeyOutput](r, "iam:CreateAccessKey", u.Params())
+	out, err := r.Call[wire.CreateAccessKeyOutput](&wire.CreateAccessKeyInput{UserName: &u.Name})
 	if err != nil {
 		return page.Outcome{}, err
 	}

@@ -2,6 +2,7 @@ package user
 
 import (
 	"encoding/base64"
+	"strings"
 
 	"eucad/api/console/iam/entity"
 	"eucad/api/console/page"
@@ -16,13 +17,9 @@ func registerMFA(o page.Router) {
 	o.Form(kind.Route("/mfa/remove"), removeDeviceForm, removeDevice)
 }
 
-func mfaDevices(r *page.Request, u entity.Ref) (all []wire.MFADevice, err error) {
-	err = entity.Paginate(r, "iam:ListMFADevices", u.Params(), func(out any) *string {
-		list := out.(*wire.ListMFADevicesOutput)
-		all = append(all, list.MFADevices...)
-		return list.Marker
-	})
-	return all, err
+func mfaDevices(r *page.Request, u entity.Ref) ([]wire.MFADevice, error) {
+	return r.All(&wire.ListMFADevicesInput{UserName: &u.Name},
+		func(out *wire.ListMFADevicesOutput) []wire.MFADevice { return out.MFADevices })
 }
 
 func mfaSection(r *page.Request, u *entity.Entity) ui.Section {
@@ -68,24 +65,29 @@ var qrCode = ui.Parse(`<p><img src="data:image/png;base64,{{.}}" width="240" hei
 func addDevice(r *page.Request) (page.Outcome, error) {
 	u := kind.Of(r)
 	if serial := r.PostFormValue("SerialNumber"); serial != "" {
+		var codes []string
 		for _, field := range []string{"AuthenticationCode1", "AuthenticationCode2"} {
-			if len(r.Value(field)) != 6 { // IAM's message is hard to read
+			code := strings.Join(strings.Fields(r.Value(field)), "")      // apps show it in two groups
+			if len(code) != 6 || strings.Trim(code, "0123456789") != "" { // IAM's message is hard to read
 				return page.Outcome{}, page.Invalid(field, "A code has six digits.")
 			}
+			codes = append(codes, code)
 		}
 		return page.Done(u.URL(""), "Added the MFA device %s.", entity.NameOf(serial)),
-			u.Do(r, "iam:EnableMFADevice", "SerialNumber", serial,
-				"AuthenticationCode1", r.Value("AuthenticationCode1"), "AuthenticationCode2", r.Value("AuthenticationCode2"))
+			r.Exec(&wire.EnableMFADeviceInput{UserName: &u.Name, SerialNumber: &serial,
+				AuthenticationCode1: &codes[0], AuthenticationCode2: &codes[1]})
 	}
-	name := r.Value("VirtualMFADeviceName")
+	name, err := entity.PostedName(r, "VirtualMFADeviceName")
+	if err != nil {
+		return page.Outcome{}, err
+	}
 	create := func() (*wire.CreateVirtualMFADeviceOutput, error) {
-		return page.Call[wire.CreateVirtualMFADeviceOutput](r, "iam:CreateVirtualMFADevice",
-			page.Params("VirtualMFADeviceName", name))
+		return r.Call[wire.CreateVirtualMFADeviceOutput](&wire.CreateVirtualMFADeviceInput{VirtualMFADeviceName: &name})
 	}
 	out, err := create()
 	// An abandoned attempt leaves a device with the user's name. IAM does not delete one that is in use.
 	if cloud.FaultCode(err) == cloud.EntityExists && name == u.Name &&
-		r.Do("iam:DeleteVirtualMFADevice", "SerialNumber", entity.ARN(r, "mfa", name)) == nil {
+		r.Exec(&wire.DeleteVirtualMFADeviceInput{SerialNumber: new(entity.ARN(r, "mfa", name))}) == nil {
 		out, err = create()
 	}
 	if err != nil {
@@ -99,26 +101,25 @@ func addDevice(r *page.Request) (page.Outcome, error) {
 }
 
 func deviceRemoval(u *entity.Entity, serial string) []entity.Step {
-	name := entity.NameOf(serial)
-	return []entity.Step{u.Step("Deactivate the MFA device "+name, "iam:DeactivateMFADevice", "SerialNumber", serial),
-		{Text: "Delete the MFA device " + name, Action: "iam:DeleteVirtualMFADevice",
-			Params: page.Params("SerialNumber", serial), On: &entity.Entity{ARN: serial}}}
+	name, device := entity.NameOf(serial), &entity.Entity{ARN: serial}
+	return []entity.Step{
+		u.Plan("Deactivate the MFA device "+name, &wire.DeactivateMFADeviceInput{UserName: &u.Name, SerialNumber: &serial}),
+		device.Plan("Delete the MFA device "+name, &wire.DeleteVirtualMFADeviceInput{SerialNumber: &serial})}
 }
 
 func removeDeviceForm(r *page.Request) (*ui.Page, error) {
-	u := kind.Of(r)
-	return &ui.Page{Title: "Remove the MFA device " + entity.NameOf(r.Value("serial")) + "?", Parent: u.Link(),
-		Intro: "Its codes will no longer work. A user without a device logs in with the password alone.",
-		Form:  &ui.Form{Submit: "Remove", Danger: true, Permission: "iam:DeactivateMFADevice"}}, nil
+	return ui.Confirmation{Verb: "Remove", What: "the MFA device " + entity.NameOf(r.Value("serial")),
+		Effect: "Its codes will no longer work. A user without a device logs in with the password alone.",
+		Parent: kind.Of(r).Link(), Permission: "iam:DeactivateMFADevice"}.Page(), nil
 }
 
 // removeDevice deactivates a device even if it may not be deleted, because a lost one must stop working.
 func removeDevice(r *page.Request) (page.Outcome, error) {
 	u, serial := kind.Of(r), r.Value("serial")
-	if err := u.Do(r, "iam:DeactivateMFADevice", "SerialNumber", serial); err != nil {
+	if err := r.Exec(&wire.DeactivateMFADeviceInput{UserName: &u.Name, SerialNumber: &serial}); err != nil {
 		return page.Outcome{}, err
 	}
-	if err := r.Do("iam:DeleteVirtualMFADevice", "SerialNumber", serial); err != nil {
+	if err := r.Exec(&wire.DeleteVirtualMFADeviceInput{SerialNumber: &serial}); err != nil {
 		return page.Partly(u.URL(""), "Deactivated the MFA device, but could not delete it.", err), nil
 	}
 	return page.Done(u.URL(""), "Removed the MFA device %s.", entity.NameOf(serial)), nil

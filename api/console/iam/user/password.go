@@ -1,6 +1,7 @@
 package user
 
 import (
+	"strconv"
 	"strings"
 
 	"eucad/api/console/iam/entity"
@@ -13,17 +14,16 @@ import (
 
 func registerPassword(o page.Router) {
 	o.Form(kind.Route("/password"), setPasswordForm, setPassword)
-	o.Form(kind.Route("/password/change"), changePasswordForm, changePassword)
 	kind.Confirm(o, "/password/remove", func(_ *page.Request, u entity.Ref) entity.Question {
 		return entity.Question{Title: "Remove the password of " + u.Name + "?", Submit: "Remove",
 			Intro: "The user can no longer log in with it. Access keys keep working.",
-			Done:  "Removed the password.", Action: "iam:DeleteLoginProfile"}
+			Done:  "Removed the password.", Input: &wire.DeleteLoginProfileInput{UserName: &u.Name}}
 	})
 }
 
 // loginProfile returns nil for a user without a password.
 func loginProfile(r *page.Request, u entity.Ref) (*wire.LoginProfile, error) {
-	out, err := page.Call[wire.GetLoginProfileOutput](r, "iam:GetLoginProfile", u.Params())
+	out, err := r.Call[wire.GetLoginProfileOutput](&wire.GetLoginProfileInput{UserName: &u.Name})
 	if cloud.FaultCode(err) == cloud.NoSuchEntity {
 		return nil, nil
 	} else if err != nil {
@@ -47,7 +47,7 @@ func passwordSection(r *page.Request, u *entity.Entity) ui.Section {
 	}
 	set := u.Action(r, "Set password", "iam:UpdateLoginProfile", "/password")
 	if isViewer(r, u.Ref) { // the password policy can allow this without any policy of the user's
-		set = u.Action(r, "Change password", "", "/password/change")
+		set = r.Action("Change password", "/account/password", "")
 	}
 	var d ui.Details
 	d.Add("Created", ui.Time(query.Val(query.Val(profile).CreateDate)))
@@ -65,43 +65,52 @@ func passwordField(label string) ui.Field {
 func setPasswordForm(r *page.Request) (*ui.Page, error) {
 	u := kind.Of(r)
 	return &ui.Page{Title: "Set the password of " + u.Name, Parent: u.Link(),
-		Form: &ui.Form{Submit: "Set password", Fields: []ui.Field{passwordField("New password")}}}, nil
+		Intro: "Browsers that logged in with the current password are logged out.",
+		Form: &ui.Form{Submit: "Set password",
+			Fields: append([]ui.Field{passwordField("New password")}, changeFields(r)...)}}, nil
+}
+
+// changePolicy is the policy of AWS's that lets a user change their own password. ReadOnlyAccess does not.
+const changePolicy = "IAMUserChangePassword"
+
+// changeFields say whether the user may and must replace a password that an administrator sets.
+func changeFields(r *page.Request) []ui.Field {
+	return []ui.Field{
+		{Name: "mayChange", Label: "Let the user change the password", Type: ui.Checkbox,
+			Value: strconv.FormatBool(r.May("iam:AttachUserPolicy")), Help: "This attaches the policy " + changePolicy + "."},
+		{Name: "mustChange", Label: "Require a new password at the next login", Type: ui.Checkbox,
+			Help: "A user who is not allowed to change the password then cannot log in."}}
+}
+
+// allowChange returns the steps for changeFields.
+func allowChange(r *page.Request, u *entity.Entity) []entity.Step {
+	if !r.Checked("mayChange") {
+		return nil
+	}
+	return []entity.Step{u.Attach(changePolicy)}
 }
 
 func setPassword(r *page.Request) (page.Outcome, error) {
-	u, password := kind.Of(r), r.FormValue("Password")
+	u, password, mustChange := kind.Of(r), r.FormValue("Password"), r.Checked("mustChange")
 	if password == "" { // UpdateLoginProfile would keep the old one
 		return page.Outcome{}, page.Invalid("Password", "Enter a password.")
 	}
-	action := "iam:UpdateLoginProfile"
+	create := &wire.CreateLoginProfileInput{UserName: &u.Name, Password: &password, PasswordResetRequired: &mustChange}
+	var in any = &wire.UpdateLoginProfileInput{UserName: &u.Name, Password: &password, PasswordResetRequired: &mustChange}
 	if profile, err := loginProfile(r, u); profile == nil && err == nil {
-		action = "iam:CreateLoginProfile"
+		in = create
 	}
-	err := u.Do(r, action, "Password", password)
+	err := r.Exec(in)
 	if cloud.FaultCode(err) == cloud.NoSuchEntity { // the caller could not read that there is none
-		err = u.Do(r, "iam:CreateLoginProfile", "Password", password)
+		err = r.Exec(create)
 	}
-	return page.Outcome{URL: u.URL(""), Message: loginHelp(r, "Set the password.", u)}, page.InField("Password", err)
-}
-
-func changePasswordForm(r *page.Request) (*ui.Page, error) {
-	u := kind.Of(r)
-	if !isViewer(r, u) {
-		return nil, page.ErrNotFound
+	if err != nil {
+		return page.Outcome{}, page.InField("Password", err)
 	}
-	return &ui.Page{Title: "Change your password", Parent: u.Link(),
-		Form: &ui.Form{Submit: "Change password", Fields: []ui.Field{
-			{Name: "OldPassword", Label: "Current password", Type: ui.Password, Required: true,
-				Autocomplete: "current-password"},
-			passwordField("New password"),
-		}}}, nil
-}
-
-func changePassword(r *page.Request) (page.Outcome, error) {
-	u := kind.Of(r)
-	if !isViewer(r, u) {
-		return page.Outcome{}, page.ErrNotFound
+	for _, step := range allowChange(r, kind.New(r, u.Name)) {
+		if err := r.Exec(step.Input); err != nil {
+			return page.Partly(u.URL(""), "Set the password, but did not attach "+changePolicy+".", err), nil
+		}
 	}
-	return page.Done(u.URL(""), "Changed your password."),
-		r.Do("iam:ChangePassword", "OldPassword", r.FormValue("OldPassword"), "NewPassword", r.FormValue("Password"))
+	return page.Outcome{URL: u.URL(""), Message: loginHelp(r, "Set the password.", u)}, nil
 }

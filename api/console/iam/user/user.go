@@ -5,6 +5,7 @@ import (
 	"eucad/api/console/iam/entity"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/iam/wire"
 	"eucad/store/cloud"
 )
 
@@ -20,6 +21,7 @@ func Register(o page.Router) {
 	kind.RegisterMemberships(o)
 	kind.RegisterDelete(o, "The user loses all access at once. Resources that the user has created are kept.", cleanup)
 	registerPassword(o)
+	registerPasswordPolicy(o)
 	registerKeys(o)
 	registerMFA(o)
 }
@@ -44,7 +46,7 @@ func cleanup(r *page.Request, u *entity.Entity) (steps []entity.Step, err error)
 		return nil, err
 	}
 	if profile != nil {
-		steps = append(steps, u.Step("Delete the console password", "iam:DeleteLoginProfile"))
+		steps = append(steps, u.Plan("Delete the console password", &wire.DeleteLoginProfileInput{UserName: &u.Name}))
 	}
 	keys, err := accessKeys(r, u.Ref)
 	if err != nil {
@@ -52,7 +54,8 @@ func cleanup(r *page.Request, u *entity.Entity) (steps []entity.Step, err error)
 	}
 	for _, k := range keys {
 		id := *k.AccessKeyId
-		steps = append(steps, u.Step("Delete the access key "+id, "iam:DeleteAccessKey", "AccessKeyId", id))
+		steps = append(steps,
+			u.Plan("Delete the access key "+id, &wire.DeleteAccessKeyInput{UserName: &u.Name, AccessKeyId: &id}))
 	}
 	devices, err := mfaDevices(r, u.Ref)
 	if err != nil {
