@@ -51,6 +51,10 @@ func browse(r *page.Request) (*ui.Page, error) {
 		above, name := split(prefix)
 		p.Title, p.Parent = display(name), b.folderLink(above)
 	}
+	if state, err := b.versioning(); err != nil || state != "Off" {
+		p.Actions = slices.Insert(p.Actions, 0,
+			b.action("Deleted objects", page.URL(b.url+"/deleted", "prefix", encode(prefix)), "s3:ListBucketVersions"))
+	}
 	t, err := b.table(prefix)
 	if ui.Denied(err) { // the user may still be allowed to upload
 		p.Body = []ui.Component{ui.Failed(err)}
@@ -106,11 +110,18 @@ func objectDetail(r *page.Request) (*ui.Page, error) {
 	p := &ui.Page{Title: display(name), Parent: b.folderLink(folder), Actions: []ui.Action{
 		b.action("Delete", page.URL(b.url+"/delete-objects", "id", encode(key)), "s3:DeleteObject").As(ui.Danger),
 		b.downloadButton(key).As(ui.Primary)}}
-	h, status, err := b.head(key)
+	h, status, err := b.head(key, "")
 	switch {
 	case status == http.StatusForbidden:
 		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Title: "Not allowed",
 			Text: "The details need the permission s3:GetObject on this object."}}
+		return p, nil
+	case status == http.StatusNotFound:
+		versions, found := b.versionSection(key)
+		if !found {
+			return nil, err
+		}
+		p.Status, p.Actions, p.Body = ui.Badge("Deleted", ui.Warning), nil, []ui.Component{versions}
 		return p, nil
 	case err != nil:
 		return nil, err
@@ -130,6 +141,10 @@ func objectDetail(r *page.Request) (*ui.Page, error) {
 	if m := metadata(h); m != nil {
 		p.Body = append(p.Body, ui.Box("Metadata", m))
 	}
+	if state, err := b.versioning(); h.Get("X-Amz-Version-Id") != "" || err == nil && state != "Off" {
+		versions, _ := b.versionSection(key)
+		p.Body = append(p.Body, versions)
+	}
 	return p, nil
 }
 
@@ -143,9 +158,11 @@ func metadata(h http.Header) (d ui.Details) {
 	return d
 }
 
-// head returns an object's headers. An error of HEAD has no code, so the status tells it apart.
-func (b *bucket) head(key string) (h http.Header, status int, err error) {
-	status, err = b.r.S3To(page.S3Request{Method: http.MethodHead, Bucket: b.name, Key: key},
+// head returns the headers of an object's version, or of its current one for "". An error of HEAD has no code, so the
+// status tells it apart.
+func (b *bucket) head(key, version string) (h http.Header, status int, err error) {
+	status, err = b.r.S3To(page.S3Request{Method: http.MethodHead, Bucket: b.name, Key: key,
+		Query: page.Params("versionId", version)},
 		func(_ int, header http.Header) io.Writer {
 			h = header
 			return io.Discard

@@ -33,6 +33,9 @@ func Register(o page.Router) {
 	o.Form("/buckets/{bucket}/create-folder", folderForm, createFolder)
 	o.Form("/buckets/{bucket}/delete-objects", deleteObjectsForm, deleteObjects)
 	o.Page("/buckets/{bucket}/object", objectDetail)
+	o.Page("/buckets/{bucket}/deleted", deletedObjects)
+	o.Form("/buckets/{bucket}/restore-version", restoreForm, restore)
+	o.Form("/buckets/{bucket}/delete-version", deleteVersionForm, deleteVersion)
 	o.Page("/buckets/{bucket}/upload", uploadPage)
 	o.Handle("GET /buckets/{bucket}/exists", exists)
 	o.Handle("GET /buckets/{bucket}/content", download)
@@ -138,9 +141,9 @@ func create(r *page.Request) (page.Outcome, error) {
 
 func deleteForm(r *page.Request) (*ui.Page, error) {
 	b := of(r)
-	p := &ui.Page{Title: "Delete the bucket " + b.name + "?", Parent: ui.Link(b.name, b.url),
-		Intro: "The bucket must be empty. Its policy and settings are deleted, and another account can take its name.",
-		Form:  &ui.Form{Submit: "Delete", Danger: true, Permission: b.permission("s3:DeleteBucket")}}
+	p := ui.Confirmation{Verb: "Delete", What: "the bucket " + b.name, Parent: ui.Link(b.name, b.url),
+		Effect:     "The bucket must be empty. Its policy and settings are deleted, and another account can take its name.",
+		Permission: b.permission("s3:DeleteBucket")}.Page()
 	var objects, versions struct{ Contents, Version, DeleteMarker []struct{} }
 	if err := b.get("", page.Params("list-type", "2", "max-keys", "1"), &objects); ui.Denied(err) {
 		return p, nil // S3 will say whether it is empty

@@ -83,7 +83,7 @@ func (b *bucket) consequence() string {
 		return "The bucket's versioning could not be read. Unless it is on, the objects are deleted permanently."
 	case state == "Enabled":
 		return "Versioning is on, so S3 only hides the objects behind delete markers. " +
-			"Their versions stay, use space, and can be restored with the AWS CLI."
+			"Their versions stay, use space, and can be restored under Deleted objects."
 	case state == "Suspended":
 		return "Versioning is suspended. What was written while it was off is deleted permanently. Other versions stay."
 	}
@@ -101,21 +101,19 @@ func deleteObjectsForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &ui.Page{Title: "Delete objects?", Parent: b.folderLink(s.folder)}
+	c := ui.Confirmation{Verb: "Delete", What: "objects", Parent: b.folderLink(s.folder), Refused: s.tooMany}
 	if s.tooMany {
-		p.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Text: ui.Failed(errTooMany()).Text}}
-		return p, nil
+		c.Body = []ui.Component{ui.Notice{Tone: ui.Warning, Text: ui.Failed(errTooMany()).Text}}
+		return c.Page(), nil
 	}
 	var keys []ui.Value
 	for _, key := range s.keys {
 		keys = append(keys, ui.Mono(display(key)))
 	}
-	p.Intro = b.consequence()
-	p.Body = []ui.Component{
-		ui.Notice{Tone: ui.Bad, Title: "This deletes " + count(len(keys)) + ":", Items: firstFew(keys)}}
-	p.Form = &ui.Form{Submit: "Delete", Danger: true, Permission: b.permission("s3:DeleteObject"),
-		Fields: []ui.Field{{Name: "plan", Type: ui.Hidden, Value: s.digest()}}}
-	return p, nil
+	c.Effect, c.Lead, c.Items = b.consequence(), "This deletes "+count(len(keys))+":", firstFew(keys)
+	c.Permission, c.Fields = b.permission("s3:DeleteObject"),
+		[]ui.Field{{Name: "plan", Type: ui.Hidden, Value: s.digest()}}
+	return c.Page(), nil
 }
 
 // deleteObjects sends a request for each key, because the XML of DeleteObjects cannot hold every key.

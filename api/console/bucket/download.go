@@ -18,7 +18,8 @@ func download(w http.ResponseWriter, r *page.Request) error {
 	if err != nil {
 		return err
 	}
-	call := page.S3Request{Method: r.Method, Bucket: of(r).name, Key: key, Header: http.Header{}}
+	call := page.S3Request{Method: r.Method, Bucket: of(r).name, Key: key, Header: http.Header{},
+		Query: page.Params("versionId", r.Value("version"))}
 	copyHeaders(call.Header, r.Header, "Range", "If-Range")
 	var body *counter
 	status, err := r.S3To(call, func(status int, from http.Header) io.Writer {

@@ -36,11 +36,12 @@ func (b *bucket) emptyButton() ui.Action {
 
 func emptyForm(r *page.Request) (*ui.Page, error) {
 	b := of(r)
-	return &ui.Page{Title: "Empty the bucket " + b.name + "?", Parent: ui.Link(b.name, b.url),
+	return ui.Confirmation{Verb: "Empty", What: "the bucket " + b.name, Parent: ui.Link(b.name, b.url),
 		Body: []ui.Component{ui.Notice{Tone: ui.Bad,
 			Text: "This permanently deletes all objects, with all their versions, delete markers and incomplete uploads."}},
-		Form: &ui.Form{Submit: "Empty", Danger: true, Permission: b.permission("s3:DeleteObjectVersion"),
-			Fields: []ui.Field{{Name: "confirmation", Label: "Enter the bucket's name to confirm", Required: true}}}}, nil
+		Permission: b.permission("s3:DeleteObjectVersion"),
+		Fields: []ui.Field{{Name: "confirmation", Label: "Enter the bucket's name to confirm",
+			Required: true}}}.Page(), nil
 }
 
 func empty(r *page.Request) (page.Outcome, error) {

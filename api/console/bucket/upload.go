@@ -39,7 +39,7 @@ func exists(w http.ResponseWriter, r *page.Request) error {
 	if err != nil {
 		return err
 	}
-	_, status, _ := of(r).head(key)
+	_, status, _ := of(r).head(key, "")
 	w.Header().Set("Content-Type", "application/json")
 	json.NewEncoder(w).Encode(status == http.StatusOK)
 	return nil
