@@ -52,7 +52,7 @@ var lines = map[[2]string]struct{ service, usageType string }{
 	{usage.Alarm}:                   {cloudwatch, "CW:AlarmMonitorUsage"},
 	{usage.Dashboard}:               {cloudwatch, "DashboardsUsageHour"},
 	{usage.LoadBalancer}:            {elb, "LoadBalancerUsage"},
-	{usage.SQSRequests}:             {sqs, "Requests-Tier1"},
+	{usage.SQSRequests}:             {sqs, "Requests-RBP"},
 	{usage.SNSRequests}:             {sns, "Requests-Tier1"},
 	{usage.Events}:                  {events, "Event-64K-Chunks"},
 	{usage.SSMCommands}:             {ssm, "RunCommand-Invocations"},
@@ -93,18 +93,18 @@ func lineOf(u usage.Use) (service, usageType string) {
 	return l.service, l.usageType
 }
 
-// quantity returns an amount in AWS's unit.
+// quantity returns an amount in AWS's counterpart of its usage.Unit.
 func quantity(u usage.Use) (float64, string) {
-	switch u.What {
-	case usage.Volume, usage.Snapshot, usage.S3Storage, usage.LogStorage:
+	switch unit := usage.Unit(u.What); {
+	case u.What == usage.Memory:
+		return u.Amount, "GB-Hours"
+	case unit == "GiB-hours":
 		days := u.Hour.AddDate(0, 1, -u.Hour.Day()).Day()
 		return u.Amount / float64(24*days), "GB-Month"
-	case usage.Traffic, usage.S3Traffic, usage.LogIngestion:
+	case unit == "GiB":
 		return u.Amount, "GB"
-	case usage.S3Requests:
+	case unit == "requests":
 		return u.Amount, "Requests"
-	case usage.Memory:
-		return u.Amount, "GB-Hours"
 	}
 	return u.Amount, "Hrs"
 }
