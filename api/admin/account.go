@@ -95,11 +95,18 @@ func (s *Server) getAccount(r *http.Request) (out Account, err error) {
 	return out, err
 }
 
+func checkAccountName(name string) error {
+	if nameForm.MatchString(name) {
+		return nil
+	}
+	return cloud.Faultf("InvalidParameterValue",
+		"Invalid account name %q: use up to 63 lower-case letters, digits and dashes.", cloud.Clip(name))
+}
+
 func (s *Server) createAccount(r *http.Request) (Credentials, error) {
 	name := r.PathValue("name")
-	if !nameForm.MatchString(name) {
-		return Credentials{}, cloud.Faultf("InvalidParameterValue",
-			"Invalid account name %q: use up to 63 lower-case letters, digits and dashes.", name)
+	if err := checkAccountName(name); err != nil {
+		return Credentials{}, err
 	}
 	ctx := audited(r, "CreateAccount")
 	err := s.DB.Write(ctx, func(tx store.Tx) error {
@@ -140,32 +147,37 @@ func (s *Server) credentials(r *http.Request) (c Credentials, err error) {
 	ctx := audited(r, "GetCredentials")
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
 		a, err := findActive(ctx, rx, r.PathValue("name"))
-		if err != nil {
-			return err
+		if err == nil {
+			c, err = s.credentialsOf(ctx, rx, a)
 		}
-		keys, err := rx.AccessKeysOf(ctx, a.ID, "")
-		if err != nil {
-			return err
-		}
-		c = Credentials{Account: a.ID, Name: a.Name, Region: s.Site.Region, Endpoint: s.Site.Endpoint,
-			CABundle: s.caBundle(ctx)}
-		keys = slices.DeleteFunc(keys, func(k cloud.AccessKey) bool { return k.Inactive })
-		if len(keys) == 0 {
-			return cloud.Faultf(cloud.NoSuchEntity,
-				"The account %s has no active access key of its root user; "+
-					"create one: eucad account key create %s", a.Name, a.Name)
-		}
-		newest := slices.MaxFunc(keys, func(a, b cloud.AccessKey) int { return a.Created.Compare(b.Created) })
-		c.AccessKeyID = newest.ID
-		if _, c.SecretAccessKey, _, err = rx.AccessKey(ctx, newest.ID); err != nil {
-			return err
-		}
-		if v, err := ec2.DefaultVpc(ctx, rx, a.ID); err == nil {
-			c.VpcID = v.ID
-		}
-		return nil
+		return err
 	})
 	return c, err
+}
+
+// credentialsOf has the newest active key of the account's root user.
+func (s *Server) credentialsOf(ctx context.Context, rx store.Rx, a cloud.Account) (Credentials, error) {
+	c := Credentials{Account: a.ID, Name: a.Name, Region: s.Site.Region, Endpoint: s.Site.Endpoint,
+		CABundle: s.caBundle(ctx)}
+	keys, err := rx.AccessKeysOf(ctx, a.ID, "")
+	if err != nil {
+		return c, err
+	}
+	keys = slices.DeleteFunc(keys, func(k cloud.AccessKey) bool { return k.Inactive })
+	if len(keys) == 0 {
+		return c, cloud.Faultf(cloud.NoSuchEntity,
+			"The account %s has no active access key of its root user; "+
+				"create one: eucad account key create %s", a.Name, a.Name)
+	}
+	newest := slices.MaxFunc(keys, func(a, b cloud.AccessKey) int { return a.Created.Compare(b.Created) })
+	c.AccessKeyID = newest.ID
+	if _, c.SecretAccessKey, _, err = rx.AccessKey(ctx, newest.ID); err != nil {
+		return c, err
+	}
+	if v, err := ec2.DefaultVpc(ctx, rx, a.ID); err == nil {
+		c.VpcID = v.ID
+	}
+	return c, nil
 }
 
 // deleteAccount begins the deletion of an account, with all that it owns, and

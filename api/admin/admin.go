@@ -24,6 +24,7 @@ import (
 	"eucad/store/module/console"
 	"eucad/store/module/deletion"
 	"eucad/store/module/series"
+	"eucad/store/object"
 	"eucad/store/traffic"
 )
 
@@ -72,6 +73,9 @@ type Server struct {
 
 	// CountBuckets returns how many buckets an account has.
 	CountBuckets func(account string) int
+
+	// ObjectUse returns what an account has in its buckets.
+	ObjectUse func(ctx context.Context, account string) (object.Use, error)
 
 	ObjectLocks ObjectLocks // nil: the cloud has no buckets
 
@@ -177,6 +181,7 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("GET /accounts", answer(s.listAccounts))
 	mux.Handle("GET /account-page", answer(s.accountPage))
 	mux.Handle("GET /account-names", answer(s.listAccountNames))
+	mux.Handle("POST /accounts", answer(s.createAccounts))
 	mux.Handle("POST /accounts/{name}", answer(s.createAccount))
 	mux.Handle("DELETE /accounts/{name}", answer(s.deleteAccount))
 	mux.Handle("GET /accounts/{name}", answer(s.getAccount))

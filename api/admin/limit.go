@@ -13,7 +13,8 @@ import (
 // A Limit is how much of something an account may have, and has.
 type Limit struct {
 	Kind    string `json:"kind"`
-	Name    string `json:"name"` // in AWS's words
+	Name    string `json:"name"`              // in AWS's words
+	Service string `json:"service,omitempty"` // its code in Service Quotas
 	Unit    string `json:"unit"`
 	Per     string `json:"per"`
 	Limit   *int64 `json:"limit"`          // null: as much as it likes
@@ -34,6 +35,7 @@ func (s *Server) limits(r *http.Request) (out []Limit, err error) {
 	})
 	s.addTrafficUse(ctx, a.ID, out)
 	s.addStoreUse(ctx, a.ID, out)
+	s.addObjectUse(ctx, a.ID, out)
 	return out, err
 }
 
@@ -60,6 +62,7 @@ func (s *Server) setLimits(r *http.Request) (out []Limit, err error) {
 	})
 	s.addTrafficUse(ctx, a.ID, out)
 	s.addStoreUse(ctx, a.ID, out)
+	s.addObjectUse(ctx, a.ID, out)
 	return out, err
 }
 
@@ -67,7 +70,7 @@ func limitsOf(ctx context.Context, rx store.Rx, a *cloud.Account) ([]Limit, erro
 	used, err := rx.Used(ctx, a.ID)
 	var out []Limit
 	for _, q := range rx.Quotas() {
-		l := Limit{Kind: q.Kind, Name: q.Name, Unit: q.Unit, Per: q.Per, Default: q.Default}
+		l := Limit{Kind: q.Kind, Name: q.Name, Service: q.Service, Unit: q.Unit, Per: q.Per, Default: q.Default}
 		if n := a.Limits.OfQuota(&q); n != cloud.NoLimit {
 			l.Limit = &n
 		}
@@ -118,6 +121,24 @@ func (s *Server) addStoreUse(ctx context.Context, account string, limits []Limit
 	for i := range limits {
 		if bytes, ok := used[limits[i].Kind]; ok {
 			limits[i].Used = new((bytes + 1<<20 - 1) >> 20)
+		}
+	}
+}
+
+// addObjectUse adds an account's buckets, and the size of their objects, rounded up.
+func (s *Server) addObjectUse(ctx context.Context, account string, limits []Limit) {
+	if len(limits) == 0 || s.ObjectUse == nil {
+		return
+	}
+	has, err := s.ObjectUse(ctx, account)
+	if err != nil {
+		slog.Warn("the use of an account's quotas is incomplete", "account", account, "err", err)
+		return
+	}
+	used := map[string]int64{cloud.QuotaBuckets: has.Buckets, cloud.QuotaObjects: (has.Bytes + 1<<30 - 1) >> 30}
+	for i := range limits {
+		if n, ok := used[limits[i].Kind]; ok {
+			limits[i].Used = &n
 		}
 	}
 }

@@ -101,7 +101,7 @@ func register(m *page.Mux, o Options) {
 
 	// Account.
 	iam.Register(tenant)
-	quota.Register(tenant)
+	quota.Register(tenant, o.Admin)
 	usage.Register(tenant)
 
 	// Operator.

@@ -208,7 +208,7 @@ func TestAccountsAndAudit(t *testing.T) {
 	b.Get(account).Click("Close").Fill("Days until its deletion", "0").Press("Close account").Has("must be from 1").
 		Fill("Days until its deletion", "7").Press("Close account").Has("closed, to be deleted on").
 		Press("Resume").Lacks("to be deleted")
-	b.Get(account).Click("Delete").Has("instances: 0", "buckets with their objects", "key pairs: 1").
+	b.Get(account).Click("Delete").Has("buckets with their objects", "key pair: 1").
 		Fill("Account name", "first").Press("Delete").Refused("Account name", "not the name").
 		Fill("Account name", "second").Press("Delete").Has("closed, to be deleted on").Click("Delete").
 		Fill("Account name", "second").Check("Delete it now; this cannot be undone", true).Press("Delete").

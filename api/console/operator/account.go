@@ -2,6 +2,7 @@ package operator
 
 import (
 	"fmt"
+	"net/url"
 
 	"eucad/api/admin"
 	"eucad/api/console/page"
@@ -31,7 +32,7 @@ func (p pages) accountList(r *page.Request) (*ui.Page, error) {
 	var found admin.AccountPage
 	var err error
 	if paged {
-		err = p.readPage(r, v, "/account-page", page.Params(), &found, &found.Total)
+		err = p.readPage(r, v, "/account-page", url.Values{}, &found, &found.Total)
 	} else {
 		err = p.get(r, "/accounts", &found.Accounts)
 	}
@@ -47,7 +48,8 @@ func (p pages) accountList(r *page.Request) (*ui.Page, error) {
 		t = r.List(t, "State")
 	}
 	return &ui.Page{Title: "Accounts", Live: true, Body: []ui.Component{t},
-		Actions: []ui.Action{{Label: "Create account", URL: accountsLink.URL + "/create", Style: ui.Primary}}}, nil
+		Actions: []ui.Action{{Label: "Create several", URL: accountsLink.URL + "/create-several"},
+			{Label: "Create account", URL: accountsLink.URL + "/create", Style: ui.Primary}}}, nil
 }
 
 // account returns the account that the URL names.
@@ -66,19 +68,20 @@ func (p pages) accountDetail(r *page.Request) (*ui.Page, error) {
 	d.Add("Created", ui.Time(a.Created))
 	d.Add("Reports", ui.List(ui.Link("Instances", page.URL(instancesLink.URL, "account", a.Name)),
 		ui.Link("Audit trail", page.URL(auditLink.URL, "account", a.ID)),
+		ui.Link("Usage", page.URL(usageURL, "account", a.ID)),
 		ui.Link("Service levels", page.URL(serviceLevelsURL, "account", a.ID))))
 	out := &ui.Page{Title: a.Name, Parent: accountsLink, Status: accountState(a), Live: true,
 		Body: []ui.Component{ui.Box("Details", d)}}
 	if a.State != cloud.AccountActive {
 		return out, nil
 	}
-	url := accountURL(a.ID)
-	suspend := ui.Action{Label: "Suspend", URL: url + "/suspend"}
+	base := accountURL(a.ID)
+	suspend := ui.Action{Label: "Suspend", URL: base + "/suspend"}
 	if a.Suspended {
-		suspend = ui.Action{Label: "Resume", URL: url + "/resume", Post: true}
+		suspend = ui.Action{Label: "Resume", URL: base + "/resume", Post: true}
 	}
-	out.Actions = []ui.Action{suspend, {Label: "Close", URL: url + "/close"},
-		{Label: "Delete", URL: url + "/delete", Style: ui.Danger}}
+	out.Actions = []ui.Action{suspend, {Label: "Close", URL: base + "/close"},
+		{Label: "Delete", URL: base + "/delete", Style: ui.Danger}}
 	out.Body = append(out.Body, p.limitSection(r, a))
 	return out, nil
 }
@@ -106,11 +109,17 @@ func (p pages) createAccount(r *page.Request) (page.Outcome, error) {
 		ui.Notice{Tone: ui.Warning, Text: "Save the key now and give it to the account's owner. " +
 			"The console does not show it again."},
 		ui.Code{Label: "Root access key of account " + c.Account, Text: environment, Filename: c.Name + ".env"},
-	}
-	if c.CABundle != "" {
-		body = append(body, ui.Paragraph("Clients also need a copy of the front end's file "+c.CABundle+
-			", with its path in AWS_CA_BUNDLE."))
+		bundleHint(c),
 	}
 	return page.Outcome{Page: &ui.Page{Title: "Created the account " + c.Name, Parent: accountsLink, Body: body,
 		Actions: []ui.Action{{Label: "Open account", URL: accountURL(c.Account)}}}}, nil
+}
+
+// bundleHint returns nil if clients need no CA bundle.
+func bundleHint(c admin.Credentials) ui.Component {
+	if c.CABundle == "" {
+		return nil
+	}
+	return ui.Paragraph("Clients also need a copy of the front end's file " + c.CABundle +
+		", with its path in AWS_CA_BUNDLE.")
 }

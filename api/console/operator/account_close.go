@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"errors"
 	"maps"
 	"net/http"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"eucad/api/admin"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
+	"eucad/api/service"
 	"eucad/store/cloud"
 )
 
@@ -24,12 +24,18 @@ func ownAccountWarning(r *page.Request, a admin.Account, consequence string) ui.
 
 func (p pages) suspendForm(r *page.Request) (*ui.Page, error) {
 	a, err := p.account(r)
-	return &ui.Page{Title: "Suspend " + a.Name + "?", Parent: accountLink(a),
-		Intro: "Its API calls and all requests to its buckets are rejected until you resume it. Nothing is deleted.",
+	return ui.Confirmation{Verb: "Suspend", What: a.Name, Parent: accountLink(a),
+		Effect: "Its API calls and all requests to its buckets are rejected until you resume it. Nothing is deleted.",
 		Body: []ui.Component{ownAccountWarning(r, a,
 			"Suspending it ends your session. To resume it, run on the front end: eucad account resume "+a.Name)},
-		Form: &ui.Form{Submit: "Suspend", Danger: true,
-			Fields: []ui.Field{{Name: "stop", Label: "Also stop its instances", Type: ui.Checkbox}}}}, err
+		Fields: []ui.Field{{Name: "stop", Label: "Also stop its instances", Type: ui.Checkbox}}}.Page(), err
+}
+
+// inventory lists what eucad account delete does before it asks.
+func (p pages) inventory(r *page.Request, a admin.Account) ([]ui.Value, error) {
+	var v admin.Inventory
+	err := p.get(r, path("accounts", a.ID, "inventory"), &v)
+	return service.Convert(v.Lines(), func(line *string) ui.Value { return ui.Text(*line) }), err
 }
 
 func (p pages) suspend(r *page.Request) (page.Outcome, error) {
@@ -60,28 +66,15 @@ func (p pages) deleteAccountForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	var instances []admin.Instance
-	limits, err := p.limits(r, a)
-	if err := errors.Join(err, p.get(r, page.URL("/instances", "account", a.ID), &instances)); err != nil {
-		return nil, err
-	}
-	instances = slices.DeleteFunc(instances, func(i admin.Instance) bool { return i.State == string(cloud.Terminated) })
-	deleted := ui.Notice{Tone: ui.Bad, Title: "This permanently deletes everything that the account owns",
-		Text: "That includes its instances, volumes, snapshots, images, networks, buckets with their objects, " +
-			"parameters, keys, users and roles. It now uses:",
-		Items: []ui.Value{ui.Textf("instances: %d", len(instances))}}
-	for _, l := range limits {
-		if l.Used != nil && *l.Used > 0 {
-			deleted.Items = append(deleted.Items, ui.Textf("%s: %d", l.Unit, *l.Used))
-		}
-	}
-	return &ui.Page{Title: "Delete " + a.Name + "?", Parent: accountLink(a),
-		Intro: "The account is suspended and its instances stop. It is deleted after the Recycle Bin's period, unless " +
+	owned, err := p.inventory(r, a)
+	return ui.Confirmation{Verb: "Delete", What: a.Name, Parent: accountLink(a),
+		Effect: "The account is suspended and its instances stop. It is deleted after the Recycle Bin's period, unless " +
 			"you resume it.",
-		Body: []ui.Component{deleted, ownAccountWarning(r, a, "Deleting it ends your session.")},
-		Form: &ui.Form{Submit: "Delete", Danger: true, Fields: []ui.Field{{Name: "confirmation", Label: "Account name",
-			Required: true, Help: "Type " + a.Name + " to confirm."},
-			{Name: "now", Label: "Delete it now; this cannot be undone", Type: ui.Checkbox}}}}, nil
+		Lead:  "This permanently deletes everything that the account owns, including its buckets with their objects:",
+		Items: owned, Body: []ui.Component{ownAccountWarning(r, a, "Deleting it ends your session.")},
+		Fields: []ui.Field{
+			{Name: "confirmation", Label: "Account name", Required: true, Help: "Type " + a.Name + " to confirm."},
+			{Name: "now", Label: "Delete it now; this cannot be undone", Type: ui.Checkbox}}}.Page(), err
 }
 
 func (p pages) deleteAccount(r *page.Request) (page.Outcome, error) {
@@ -101,13 +94,20 @@ func (p pages) deleteAccount(r *page.Request) (page.Outcome, error) {
 
 func (p pages) closeAccountForm(r *page.Request) (*ui.Page, error) {
 	a, err := p.account(r)
-	return &ui.Page{Title: "Close " + a.Name + "?", Parent: accountLink(a),
-		Intro: "The account is suspended and its instances stop. Unless you resume it in time, it is then deleted with " +
-			"everything that it owns.",
-		Body: []ui.Component{ownAccountWarning(r, a,
-			"Closing it ends your session. To reopen it, run on the front end: eucad account resume "+a.Name)},
-		Form: &ui.Form{Submit: "Close account", Danger: true, Fields: []ui.Field{
-			{Name: "days", Label: "Days until its deletion", Required: true, Value: strconv.Itoa(admin.ClosedDays)}}}}, err
+	if err != nil {
+		return nil, err
+	}
+	owned, err := p.inventory(r, a)
+	return ui.Confirmation{Verb: "Close account", Title: "Close " + a.Name + "?", Parent: accountLink(a),
+			Effect: "The account is suspended and its instances stop. Unless you resume it in time, it is then deleted with " +
+				"everything that it owns.",
+			Lead: "It now owns:", Items: owned,
+			Body: []ui.Component{ownAccountWarning(r, a,
+				"Closing it ends your session. To reopen it, run on the front end: eucad account resume "+a.Name)},
+			Fields: []ui.Field{
+				{Name: "days", Label: "Days until its deletion", Required: true,
+					Value: strconv.Itoa(admin.ClosedDays)}}}.Page(),
+		err
 }
 
 func (p pages) closeAccount(r *page.Request) (page.Outcome, error) {

@@ -68,11 +68,12 @@ func (p pages) drainForm(r *page.Request) (*ui.Page, error) {
 			t.Add("", ui.Mono(x.ID), accounts.to(x.Account), ui.State(x.State), noted(drainEffects[admin.Stays], x.What))
 		}
 	}
-	return &ui.Page{Title: "Drain " + name + "?", Parent: nodeLink(name),
-		Intro: "The node is cordoned, and gets no new instances until you uncordon it.",
-		Form: &ui.Form{Submit: "Drain", Danger: true, Dynamic: true, After: []ui.Component{t, drainCaveat(mode)},
-			Fields: []ui.Field{{Name: "mode", Label: "Running instances", Type: ui.Radios, Value: mode,
-				Options: drainModes}}}}, nil
+	out := ui.Confirmation{Verb: "Drain", What: name, Parent: nodeLink(name),
+		Effect: "The node is cordoned, and gets no new instances until you uncordon it.",
+		Fields: []ui.Field{{Name: "mode", Label: "Running instances", Type: ui.Radios, Value: mode,
+			Options: drainModes}}}.Page()
+	out.Form.Dynamic, out.Form.After = true, []ui.Component{t, drainCaveat(mode)}
+	return out, nil
 }
 
 // drainCaveat names what cannot be known before the drain.

@@ -71,10 +71,10 @@ func migrationNotice(m *admin.LiveMigration) ui.Component {
 func (p pages) shutdownForm(verb, effect string) page.Builder {
 	return func(r *page.Request) (*ui.Page, error) {
 		i, link, err := p.instance(r)
-		return &ui.Page{Title: verb + " " + link.Text + "?", Parent: link,
-			Intro: i.ID + " belongs to the account " + i.Account + ". " + effect,
-			Form: &ui.Form{Submit: verb, Danger: true, Fields: []ui.Field{{Name: "force", Label: "Force",
-				Type: ui.Checkbox, Help: "Skips the guest's shutdown, and overrides the owner's protection."}}}}, err
+		return ui.Confirmation{Verb: verb, What: link.Text, Parent: link,
+			Effect: i.ID + " belongs to the account " + i.Account + ". " + effect,
+			Fields: []ui.Field{{Name: "force", Label: "Force", Type: ui.Checkbox,
+				Help: "Skips the guest's shutdown, and overrides the owner's protection."}}}.Page(), err
 	}
 }
 

@@ -2,8 +2,10 @@ package operator
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 
 	"eucad/api/admin"
 	"eucad/api/console/page"
@@ -44,8 +46,8 @@ func (p pages) limitSection(r *page.Request, a admin.Account) ui.Section {
 		t.Add(l.Kind, noted(ui.Text(l.Name), l.Kind), used, limit,
 			ui.Buttons(ui.Action{Label: "Edit", URL: page.URL(edit, "kind", l.Kind)}))
 	}
-	return ui.Section{Title: "Limits", Actions: []ui.Action{{Label: "Set all", URL: edit}},
-		Body: []ui.Component{r.List(t)}}
+	return ui.Section{Title: "Limits", Body: []ui.Component{r.List(t)},
+		Actions: []ui.Action{{Label: "Edit several", URL: edit + "/several"}, {Label: "Set all", URL: edit}}}
 }
 
 // limitForm edits the limit that the parameter kind names, or all of them.
@@ -89,4 +91,47 @@ func (p pages) setLimit(r *page.Request) (page.Outcome, error) {
 	}
 	err := p.post(r, page.URL(path("accounts", id, "limits"), "set", set), nil)
 	return page.Done(accountURL(id), "Saved the limits."), page.InField("limit", err)
+}
+
+// limitsForm has a field for each limit.
+func (p pages) limitsForm(r *page.Request) (*ui.Page, error) {
+	a, err := p.account(r)
+	if err != nil {
+		return nil, err
+	}
+	limits, err := p.limits(r, a)
+	form := &ui.Form{Submit: "Save"}
+	for i, l := range limits {
+		f := ui.Field{Name: l.Kind, Label: l.Kind, Required: true, Value: limitText(l),
+			Help: fmt.Sprintf("%s per %s. The default is %d.", l.Unit, l.Per, l.Default)}
+		if i == 0 { // a form with a heading keeps its buttons in view
+			f.Heading = "Limits"
+		}
+		form.Fields = append(form.Fields, f)
+	}
+	return &ui.Page{Title: "Edit the limits of " + a.Name, Parent: accountLink(a), Form: form,
+		Intro: `Each is a number, "unlimited" or "default". Lowering a limit deletes nothing.`}, err
+}
+
+// setLimits saves only the edited limits, so that the others keep following their defaults.
+func (p pages) setLimits(r *page.Request) (page.Outcome, error) {
+	id := r.PathValue("id")
+	var limits []admin.Limit
+	if err := p.get(r, path("accounts", id, "limits"), &limits); err != nil {
+		return page.Outcome{}, err
+	}
+	var set []string
+	for _, l := range limits {
+		if r.PostForm.Has(l.Kind) && r.Value(l.Kind) != limitText(l) {
+			set = append(set, l.Kind+"="+r.Value(l.Kind))
+		}
+	}
+	if set == nil {
+		return page.Done(accountURL(id), "No limit was changed."), nil
+	}
+	if err := p.post(r, path("accounts", id, "limits")+"?"+url.Values{"set": set}.Encode(), nil); err != nil {
+		kind, _, _ := strings.Cut(ui.Failed(err).Text, "=") // the message starts with the bad setting
+		return page.Outcome{}, page.InField(kind, err)
+	}
+	return page.Done(accountURL(id), "Saved %s.", strings.Join(set, ", ")), nil
 }

@@ -52,9 +52,9 @@ func (p pages) grantSite(r *page.Request) (page.Outcome, error) {
 }
 
 func revokeSiteForm(r *page.Request) (*ui.Page, error) {
-	return &ui.Page{Title: "Revoke " + r.PathValue("name") + " from " + r.PathValue("vpc") + "?", Parent: siteNetworks,
-		Intro: "The VPC's association is deleted, and its connections with the site network end.",
-		Form:  &ui.Form{Submit: "Revoke", Danger: true}}, nil
+	return ui.Confirmation{Verb: "Revoke", What: r.PathValue("name") + " from " + r.PathValue("vpc"),
+		Parent: siteNetworks,
+		Effect: "The VPC's association is deleted, and its connections with the site network end."}.Page(), nil
 }
 
 func (p pages) revokeSite(r *page.Request) (page.Outcome, error) {

@@ -85,6 +85,7 @@ var operatorMenus = append(tenantMenus[:len(tenantMenus):len(tenantMenus)], Menu
 	{"Accounts", "/operator/accounts", "docs/operate/accounts.md", ""},
 	{"Site networks", "/operator/site-networks", "docs/install/site-networks.md", ""},
 	{"Audit trail", "/operator/audit", "docs/operate/audit.md", ""},
+	{"Usage by account", "/operator/usage", "docs/operate/usage.md", ""},
 	{"Service levels", "/operator/service-levels", "docs/operate/usage.md#service-levels", ""},
 }})
 
