@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"net/http"
 	"path"
+	"sync"
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -20,6 +21,14 @@ const index = ui.ManualPath + "/docs/README.md"
 func Register(o page.Router, files fs.FS) {
 	o.Handle("GET "+ui.ManualPath, func(_ http.ResponseWriter, r *page.Request) error {
 		return r.Follow(page.Outcome{URL: index})
+	})
+	sections := sync.OnceValues(func() ([]section, error) { return readSections(files) })
+	o.Page(searchPath, func(r *page.Request) (*ui.Page, error) {
+		if files == nil {
+			return nil, page.ErrNotFound
+		}
+		all, err := sections()
+		return search(all, r.Value("q")), err
 	})
 	o.Handle("GET "+ui.ManualPath+"/{name...}", func(w http.ResponseWriter, r *page.Request) error {
 		if files == nil {
@@ -36,6 +45,7 @@ func Register(o page.Router, files fs.FS) {
 		if r.URL.Path != index {
 			p.Parent = ui.Link("Manual", index)
 		}
+		p.Actions = []ui.Action{{Label: "Search the manual", URL: searchPath}}
 		return r.Render(http.StatusOK, p)
 	})
 }

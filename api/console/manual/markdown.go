@@ -34,10 +34,14 @@ func newRenderer() html.Renderer {
 		func(html.NodeRenderer) html.NodeRenderer { return html.NodeRendererFunc(renderCode) }))
 }
 
+func parse(source []byte) ast.Node {
+	return parser.New(parser.WithExtensions(extension.NewTableParser())).Parse(source)
+}
+
 // render returns the page for a Markdown file. Its first heading becomes the title.
 func render(files fs.FS, name string, source []byte) (*ui.Page, error) {
 	p := &ui.Page{Title: path.Base(name), Styles: styles}
-	document := parser.New(parser.WithExtensions(extension.NewTableParser())).Parse(source)
+	document := parse(source)
 	seen := anchors{}
 	for _, n := range descendants(document) {
 		switch n := n.(type) {
