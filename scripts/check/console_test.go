@@ -103,6 +103,9 @@ func TestConsoleEditsWhatItCreates(t *testing.T) {
 		for n := range ast.Preorder(f) {
 			e, _ := n.(ast.Expr)
 			text, _ := literal(e)
+			if wire, ok := n.(*ast.SelectorExpr); ok && strings.HasSuffix(wire.Sel.Name, "Input") {
+				text = "api:" + strings.TrimSuffix(wire.Sel.Name, "Input")
+			}
 			if m := action.FindStringSubmatch(text); m != nil {
 				if named[[2]string{pkg, m[1]}] = true; creation.MatchString(text) && !listed[m[1]] {
 					t.Errorf("%s uses %s: add forms that edit and delete its result, and list them in creations", name, text)
@@ -119,4 +122,15 @@ func TestConsoleEditsWhatItCreates(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A form made by hand could forget the permission, or the list of what it deletes.
+func TestConsoleConfirmsInOneWay(t *testing.T) {
+	t.Parallel()
+	handWritten(t, func(name string, src []byte) {
+		ours := strings.HasPrefix(name, "api/console/") && name != "api/console/ui/confirm.go"
+		if ours && regexp.MustCompile(`\bDanger(: | = )true`).Match(src) {
+			t.Errorf("%s makes a dangerous form itself: use ui.Confirmation", name)
+		}
+	})
 }

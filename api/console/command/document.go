@@ -132,7 +132,7 @@ func editDocument(r *page.Request) (page.Outcome, error) {
 func deleteDocumentsForm(r *page.Request) (*ui.Page, error) {
 	return confirmSelected(r, ui.Confirmation{Verb: "Delete", What: "documents", Parent: documents,
 		Permission: "ssm:DeleteDocument",
-Lead: "This deletes all versions of these documents. Their associations will fail."})
+		Lead:       "This deletes all versions of these documents. Their associations will fail."})
 }
 
 func deleteDocuments(r *page.Request) (page.Outcome, error) {

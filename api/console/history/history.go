@@ -32,6 +32,17 @@ func Offer(r *page.Request, p *ui.Page, resource string) {
 	}
 }
 
+// Linked is Offer for a page whose URL has the resource's ID or name.
+func Linked(build page.Builder) page.Builder {
+	return func(r *page.Request) (*ui.Page, error) {
+		p, err := build(r)
+		if err == nil {
+			Offer(r, p, cmp.Or(r.PathValue("id"), r.PathValue("name"), r.FormValue("name")))
+		}
+		return p, err
+	}
+}
+
 func resourceURL(name string) string { return page.URL(home.URL, "by", "ResourceName", "value", name) }
 
 // These choices of the filter need no value.

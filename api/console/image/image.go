@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"eucad/api/console/cache"
+	"eucad/api/console/history"
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/sharing"
@@ -23,7 +24,7 @@ func Register(o, operator page.Router, im *Imports) {
 	operator.Action("/images/cancel", im.cancel)
 	operator.Action("/images/dismiss", im.dismiss)
 	o.Page("/images", im.list)
-	o.Page("/images/{id}", detail)
+	o.Page("/images/{id}", history.Linked(detail))
 	o.Form("/images/create", createForm, create)
 	o.Form("/images/import", importForm, startImport)
 	o.Page(taskList.URL, listTasks)

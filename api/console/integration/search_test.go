@@ -84,7 +84,7 @@ func TestSearchFindsOtherServices(t *testing.T) {
 		b.Get(form).Fill("Name", "shop").Press("Create")
 	}
 	s.Root.JSON("events:PutRule",
-`{"Name": "shop", "EventBusName": "shop", "EventPattern": "{\"source\": [\"a\"]}"}`).OK()
+		`{"Name": "shop", "EventBusName": "shop", "EventPattern": "{\"source\": [\"a\"]}"}`).OK()
 	volume := s.Root.Query("ec2:CreateVolume", "AvailabilityZone", "test-1a", "Size", "1").OK().Field("volumeId")
 	arn := func(service, resource string) string {
 		return "arn:aws:" + service + ":test-1:" + s.Root.Account + ":" + resource

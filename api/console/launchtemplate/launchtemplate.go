@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"eucad/api/console/cache"
+	"eucad/api/console/history"
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -20,7 +21,7 @@ import (
 func Register(o page.Router) {
 	o.Page("/launch-templates", list)
 	o.Form("/launch-templates/create", createForm, create)
-	o.Page("/launch-templates/{id}", detail)
+	o.Page("/launch-templates/{id}", history.Linked(detail))
 	o.Form("/launch-templates/{id}/edit", editForm, edit)
 	o.Form("/launch-templates/{id}/launch", launchForm, launch)
 	o.Form("/launch-templates/{id}/default", defaultForm, setDefault)

@@ -40,7 +40,17 @@ var tagEditor = tagform.Editor{Path: root, Link: link, AddAction: "dlm:TagResour
 		return &wire.TagResourceInput{ResourceArn: &arn, Tags: map[string]string{t.Key: t.Value}}
 	},
 	RemoveInput: func(arn, key string) any { return &wire.UntagResourceInput{ResourceArn: &arn, TagKeys: []string{key}} },
-	Call:        func(r *page.Request, _ string, in any) error { return r.Exec(in) },
+	Read: func(r *page.Request, arn string) ([]tagform.Tag, error) {
+		out, err := r.Call[wire.ListTagsForResourceOutput](&wire.ListTagsForResourceInput{ResourceArn: &arn})
+		return sortedTags(out.Tags), err
+	},
+}
+
+func sortedTags(byKey map[string]string) (all []tagform.Tag) {
+	for _, t := range tags.FromMap(byKey) {
+		all = append(all, tagform.Tag(t))
+	}
+	return all
 }
 
 // link takes a policy's ID or ARN.
@@ -106,10 +116,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 	for _, t := range p.PolicyDetails.TargetTags {
 		d.Add("Target "+strings.ToLower(p.PolicyDetails.ResourceTypes[0])+"s", ui.Mono(*t.Key+"="+*t.Value))
 	}
-	var own []tagform.Tag
-	for _, t := range tags.FromMap(p.Tags) {
-		own = append(own, tagform.Tag(t))
-	}
+	own := sortedTags(p.Tags)
 	return &ui.Page{Title: *p.Description, Parent: parent, Status: ui.State(strings.ToLower(*p.State)),
 		Actions: []ui.Action{r.Action("Edit", page.URL(root+"/edit", "id", *p.PolicyId), "dlm:UpdateLifecyclePolicy"),
 			r.Action("Delete", page.URL(root+"/delete", "id", *p.PolicyId), "dlm:DeleteLifecyclePolicy").As(ui.Danger)},

@@ -1,9 +1,7 @@
 package lookup
 
 import (
-	"net/url"
 	"slices"
-	"strconv"
 
 	"eucad/api/console/cache"
 	"eucad/api/console/page"
@@ -15,12 +13,6 @@ const MaxChoices = 200
 
 // ChoicesPage returns the MaxResults with which an EC2 call returns as many resources as Limit needs.
 func ChoicesPage() *int64 { return new(int64(MaxChoices + 1)) }
-
-// FirstChoices makes an EC2 call return as many resources as Limit needs, and returns params.
-func FirstChoices(params url.Values) url.Values {
-	params.Set("MaxResults", strconv.Itoa(MaxChoices+1))
-	return params
-}
 
 // Limit returns f with a copy of its first options, and of those that are chosen. It leaves one more than MaxChoices,
 // so that the options alone show whether they are complete.

@@ -7,110 +7,15 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"encoding/xml"
-	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 
-	"eucad/api/catalog"
-	"eucad/api/protocol"
-	"eucad/api/query"
 	"eucad/api/service/only"
 	"eucad/api/sigv4"
 	"eucad/store/cloud"
 )
-
-// Call calls an action of a Query API, such as "ec2:DescribeVolumes", and returns its wire type.
-// The API's errors are returned as a *cloud.Fault.
-func Call[Out any](r *Request, action string, params url.Values) (*Out, error) {
-	out, err := r.Query(action, params)
-	if err != nil {
-		return nil, err
-	}
-	if lazy, ok := out.(query.Lazy); ok {
-		out = lazy.Wire()
-	}
-	typed, ok := out.(*Out)
-	if !ok {
-		return nil, fmt.Errorf("%s: the answer is a %T, not a %T", action, out, typed)
-	}
-	return typed, nil
-}
-
-// Do calls an action of a Query API with pairs of names and values, and drops the answer.
-func (r *Request) Do(action string, pairs ...string) error {
-	_, err := r.Query(action, Params(pairs...))
-	return err
-}
-
-// Members adds a list to params, as name.1, name.2 and so on, and returns params.
-func Members(params url.Values, name string, values []string) url.Values {
-	for i, v := range values {
-		params.Set(name+"."+strconv.Itoa(i+1), v)
-	}
-	return params
-}
-
-// Query is Call for an answer of any type.
-func (r *Request) Query(action string, params url.Values) (any, error) {
-	service, name, _ := strings.Cut(action, ":")
-	api := catalog.Find(service)
-	form := url.Values{"Action": {name}, "Version": {api.Version}}
-	maps.Copy(form, params)
-	answer, err := r.post(api.Name, []byte(form.Encode()),
-		http.Header{"Content-Type": {"application/x-www-form-urlencoded"}})
-	return answer.output, err
-}
-
-// JSON calls an action of a JSON API, such as "ssm:GetParameter". out may be nil.
-func (r *Request) JSON(action string, in, out any) error {
-	body, err := json.Marshal(in)
-	if err != nil {
-		return fmt.Errorf("%s: %w", action, err)
-	}
-	if body, err = r.postJSON(action, body); err != nil || out == nil {
-		return err
-	}
-	return json.Unmarshal(body, out)
-}
-
-// Wire is Request.JSON with the action's wire types.
-func Wire[Out any](r *Request, action string, in any) (*Out, error) {
-	body, err := r.postJSON(action, protocol.EncodeJSON(in))
-	if err != nil {
-		return nil, err
-	}
-	out := new(Out)
-	return out, protocol.DecodeJSON(body, out)
-}
-
-func (r *Request) postJSON(action string, body []byte) ([]byte, error) {
-	service, name, _ := strings.Cut(action, ":")
-	api := catalog.Find(service)
-	answer, err := r.post(api.Name, body,
-		http.Header{"Content-Type": {api.JSONType()}, "X-Amz-Target": {api.Target + "." + name}})
-	return answer.body.Bytes(), err
-}
-
-// RESTJSON calls the action of a REST-JSON API whose wire type is in. out may be nil.
-func (r *Request) RESTJSON(m *protocol.Model, in, out any) error {
-	method, target, body := m.EncodeRESTJSON(in)
-	answer, err := r.exchange(m.Name, &http.Request{Method: method, URL: target, Header: http.Header{}}, body)
-	if err != nil || out == nil {
-		return err
-	}
-	return protocol.DecodeJSON(answer.body.Bytes(), out)
-}
-
-// RESTXML calls the action of a REST-XML API whose wire type is in, and returns its output.
-func (r *Request) RESTXML(m *protocol.Model, in any) (any, error) {
-	method, target, body := m.EncodeRESTXML(in)
-	answer, err := r.exchange(m.Name, &http.Request{Method: method, URL: target, Header: http.Header{}}, body)
-	return answer.output, err
-}
 
 func (r *Request) post(service string, body []byte, header http.Header) (*recorder, error) {
 	return r.exchange(service, &http.Request{Method: http.MethodPost, URL: &url.URL{Path: "/"}, Header: header}, body)

@@ -42,7 +42,12 @@ var tagEditor = tagform.Editor{Path: rulesPath, Link: RuleLink, AddAction: "rbin
 		return &wire.TagResourceInput{ResourceArn: &arn, Tags: []wire.Tag{{Key: &t.Key, Value: &t.Value}}}
 	},
 	RemoveInput: func(arn, key string) any { return &wire.UntagResourceInput{ResourceArn: &arn, TagKeys: []string{key}} },
-	Call:        func(r *page.Request, _ string, in any) error { return r.Exec(in) },
+	Read:        ownTags,
+}
+
+func ownTags(r *page.Request, arn string) ([]tagform.Tag, error) {
+	out, err := r.Call[wire.ListTagsForResourceOutput](&wire.ListTagsForResourceInput{ResourceArn: &arn})
+	return tagform.From(out.Tags), err
 }
 
 // RuleLink links to a rule, by its ID or ARN.
@@ -118,11 +123,7 @@ func ruleDetail(r *page.Request) (*ui.Page, error) {
 		p.Actions = []ui.Action{button("Edit", "UpdateRule"), button("Lock", "LockRule"),
 			button("Delete", "DeleteRule").As(ui.Danger)}
 	}
-	listed, err := r.Call[wire.ListTagsForResourceOutput](&wire.ListTagsForResourceInput{ResourceArn: rule.RuleArn})
-	var tags []tagform.Tag
-	for _, t := range listed.Tags {
-		tags = append(tags, tagform.Tag{Key: *t.Key, Value: *t.Value})
-	}
+	tags, err := ownTags(r, *rule.RuleArn)
 	p.Body = []ui.Component{ui.Box("Details", d), tagEditor.Section(r, *rule.RuleArn, tags, err)}
 	return p, nil
 }

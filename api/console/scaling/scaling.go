@@ -11,6 +11,7 @@ import (
 	"eucad/api/autoscaling/wire"
 	"eucad/api/console/balancer"
 	"eucad/api/console/cache"
+	"eucad/api/console/history"
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -26,7 +27,7 @@ type Sources struct{ Balancers balancer.Sources }
 // Register adds the pages.
 func Register(o page.Router, s Sources) {
 	o.Page(base, s.list)
-	o.Page(base+"/detail", s.detail)
+	o.Page(base+"/detail", history.Linked(s.detail))
 	o.Form(base+"/create", createForm, create)
 	o.Form(base+"/edit", about(editForm), edit)
 	o.Form(base+"/capacity", about(capacityForm), changeCapacity)

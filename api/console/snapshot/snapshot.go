@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"eucad/api/console/cache"
+	"eucad/api/console/history"
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/sharing"
@@ -20,7 +21,7 @@ import (
 // Register adds the pages.
 func Register(o page.Router) {
 	o.Page("/snapshots", list)
-	o.Page("/snapshots/{id}", detail)
+	o.Page("/snapshots/{id}", history.Linked(detail))
 	o.Form("/snapshots/create", createForm, create)
 	o.Form("/snapshots/delete", deleteForm, remove)
 	shares.Register(o)

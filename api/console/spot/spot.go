@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"eucad/api/console/cache"
+	"eucad/api/console/history"
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/tag"
@@ -19,7 +20,7 @@ import (
 func Register(o page.Router) {
 	o.Page("/spot-requests", list)
 	o.Page("/spot-requests/prices", prices)
-	o.Page("/spot-requests/{id}", detail)
+	o.Page("/spot-requests/{id}", history.Linked(detail))
 	o.Form("/spot-requests/create", createForm, create)
 	o.Form("/spot-requests/cancel", cancelForm, cancel)
 }

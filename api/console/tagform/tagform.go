@@ -34,7 +34,7 @@ type Editor struct {
 	AddInput                func(name string, t Tag) any // returns a pointer to a wire type
 	RemoveInput             func(name, key string) any   // likewise
 
-	// Read returns the current tags. Without it, the forms cannot notice what another user has changed.
+	// Read returns the current tags, so that the forms notice what another user has changed.
 	Read func(r *page.Request, name string) ([]Tag, error)
 
 	// Call sends an input. If it is nil, page.Request.Exec does.
@@ -77,7 +77,7 @@ func (e *Editor) Section(r *page.Request, name string, tags []Tag, err error) ui
 			continue
 		}
 		t.Add("", ui.Text(tag.Key), ui.Text(tag.Value), ui.Buttons(
-			r.Action("Edit tag", page.URL(e.Path+"/tag", "name", name, "key", tag.Key, "value", tag.Value), add),
+			r.Action("Edit tag", page.URL(e.Path+"/tag", "name", name, "key", tag.Key), add),
 			r.Action("Delete tag", page.URL(e.Path+"/untag", "name", name, "key", tag.Key), remove).As(ui.Danger)))
 	}
 	return ui.Section{Title: "Tags", Body: []ui.Component{t},
@@ -92,9 +92,6 @@ func (e *Editor) addForm(r *page.Request) (*ui.Page, error) {
 		Permission: e.permission(r, name, e.AddAction),
 		Fields:     []ui.Field{{Name: "Key", Label: "Key", Required: true}, value}}}
 	if key == "" {
-		if e.Read == nil {
-			p.Intro = "It replaces a tag that has the same key."
-		}
 		return p, nil
 	}
 	stored, err := e.stored(r, name, key)
@@ -104,9 +101,6 @@ func (e *Editor) addForm(r *page.Request) (*ui.Page, error) {
 
 // stored returns the value of a tag, or page.ErrNotFound.
 func (e *Editor) stored(r *page.Request, name, key string) (string, error) {
-	if e.Read == nil {
-		return r.URL.Query().Get("value"), nil
-	}
 	tags, err := e.Read(r, name)
 	for _, t := range tags {
 		if t.Key == key {
@@ -123,7 +117,7 @@ func (e *Editor) add(r *page.Request) (page.Outcome, error) {
 	switch {
 	case edited != "" && err != nil:
 		return page.Outcome{}, err
-	case edited == "" && err == nil && e.Read != nil:
+	case edited == "" && err == nil:
 		return page.Outcome{}, page.Invalid("Key", "A tag with this key already exists. Edit that one instead.")
 	}
 	tag := Tag{key, textfield.Value(r, "Value", stored)}

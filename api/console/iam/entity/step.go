@@ -2,7 +2,6 @@ package entity
 
 import (
 	"fmt"
-	"net/url"
 	"reflect"
 	"slices"
 	"strings"
@@ -19,7 +18,6 @@ type Step struct {
 	Text   string // an imperative, such as "Delete the password"
 	Action string
 	Input  any        // of Action
-	Params url.Values // in its place; see params.go
 	On     *Entity    // what the action is authorized on
 	Keys   authz.Keys // condition keys other than those of On
 }
@@ -40,7 +38,6 @@ func Check(r *page.Request, steps []Step) error {
 	for _, s := range steps {
 		p := authz.Permission{Action: s.Action, Resource: s.On.ARN, Keys: slices.Clip(s.Keys)}
 		p.Keys.AddIfSet("iam:PermissionsBoundary", s.On.Boundary)
-		p.Keys.AddIfSet("iam:PolicyARN", s.Params.Get("PolicyArn"))
 		for _, t := range s.On.Tags {
 			p.Keys.Add("aws:ResourceTag/"+query.Val(t.Key), query.Val(t.Value))
 			p.Keys.Add("iam:ResourceTag/"+query.Val(t.Key), query.Val(t.Value))

@@ -2,6 +2,7 @@
 package group
 
 import (
+	"eucad/api/console/history"
 	"eucad/api/console/iam/entity"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -14,7 +15,7 @@ const kind = entity.Group
 // Register adds the pages.
 func Register(o page.Router) {
 	o.Page(kind.Index().URL, kind.ListPage("No groups yet. Create one to give several users the same permissions."))
-	o.Page(kind.Route(""), detail)
+	o.Page(kind.Route(""), history.Linked(detail))
 	o.Form(kind.CreateURL(), createForm, create)
 	kind.RegisterEdit(o)
 	kind.RegisterPolicies(o)

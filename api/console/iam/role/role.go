@@ -2,6 +2,7 @@
 package role
 
 import (
+	"eucad/api/console/history"
 	"eucad/api/console/iam/entity"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -14,7 +15,7 @@ const kind = entity.Role
 // Register adds the pages.
 func Register(o page.Router) {
 	o.Page(kind.Index().URL, kind.ListPage("No roles yet. Create one to give instances or other accounts access."))
-	o.Page(kind.Route(""), detail)
+	o.Page(kind.Route(""), history.Linked(detail))
 	o.Form(kind.CreateURL(), createForm, create)
 	o.Form(kind.Route("/trust"), trustForm, setTrust)
 	kind.RegisterEdit(o)

@@ -2,6 +2,7 @@
 package user
 
 import (
+	"eucad/api/console/history"
 	"eucad/api/console/iam/entity"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -14,7 +15,7 @@ const kind = entity.User
 // Register adds the pages.
 func Register(o page.Router) {
 	o.Page(kind.Index().URL, kind.ListPage("No users yet. Create one for each person or program that needs access."))
-	o.Page(kind.Route(""), detail)
+	o.Page(kind.Route(""), history.Linked(detail))
 	o.Form(kind.CreateURL(), createForm, create)
 	kind.RegisterEdit(o)
 	kind.RegisterPolicies(o)
