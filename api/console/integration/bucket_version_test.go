@@ -18,10 +18,13 @@ func TestObjectVersions(t *testing.T) {
 		Click("Settings").Click("Edit versioning").Check("Enabled", true).Press("Save")
 	const name = "a+b %41?#é.txt"
 	content := "/buckets/notes/content?key=" + url.QueryEscape("dir/"+strings.ReplaceAll(name, "%", "%25"))
-	for _, text := range []string{"old", "newer"} {
-		b.Send(http.MethodPut, content, strings.NewReader(text))
+	put := func(suffix, text string) {
+		escaped := strings.ReplaceAll(url.QueryEscape(name+suffix), "+", "%20")
+		s.Root.REST("s3", http.MethodPut, "/notes/dir/"+escaped, text).OK()
 	}
-	b.Send(http.MethodPut, content+"2", strings.NewReader("its name only starts alike"))
+	put("", "old")
+	put("", "newer")
+	put("2", "its name only starts alike")
 	has := func(path, want string) {
 		t.Helper()
 		if got := b.Send(http.MethodGet, path, nil).Body.String(); got != want {
@@ -52,7 +55,7 @@ func TestObjectVersions(t *testing.T) {
 	b.Get(object.URL).Is(http.StatusNotFound)
 
 	for range 51 {
-		b.Send(http.MethodPut, content, strings.NewReader("x"))
+		put("", "x")
 	}
 	b.Get(object.URL).Click("Older versions").Has("Restore").Lacks("Older versions", "current")
 }

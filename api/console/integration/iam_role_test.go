@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"eucad/api/console/consoletest"
+	"eucad/api/service/servicetest"
 	"eucad/store/cloud"
 )
 

@@ -61,7 +61,8 @@ func TestUsers(t *testing.T) {
 		Click("Detach").Press("Detach").Has("Detached the policy")
 	s.Root.Query("iam:CreateGroup", "GroupName", "team").OK()
 	s.Root.Query("iam:TagUser", "UserName", "create", "Tags.member.1.Key", "k", "Tags.member.1.Value", "v").OK()
-	p.Click("Add to group").Press("Add").Has("Added create to the group team.", "k = v")
+	p.Click("Add to group").Press("Add").Has("Added create to the group team.", "k = v",
+		"aws iam untag-user --user-name=create")
 
 	// A denial of a late step leaves the user whole.
 	limited := s.Root.AddUser("limited", servicetest.Policy(`"Effect": "Allow", "Action": "iam:*", "Resource": "*"`,

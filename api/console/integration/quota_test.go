@@ -2,8 +2,12 @@ package integration
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
 	"testing"
 
+	"eucad/api/admin"
 	"eucad/api/console/consoletest"
 	"eucad/api/service/servicetest"
 	"eucad/store"

@@ -169,8 +169,11 @@ func detail(r *page.Request) (*ui.Page, error) {
 	d.Add("ARN", ui.Mono(*g.LogGroupArn))
 	name := *g.LogGroupName
 	tags, err := readTags(r, name)
+	createStream := ui.Code{Label: "Create a stream with", // a group's name cannot have a quote
+		Text: "aws logs create-log-stream --log-group-name='" + name + "' --log-stream-name NAME"}
 	return &ui.Page{Title: name, Parent: parent,
-		Body: []ui.Component{ui.Box("Details", d), ui.Box("Latest streams", streams(r, name)), filters(r, name),
+		Body: []ui.Component{ui.Box("Details", d), ui.Box("Latest streams", streams(r, name), createStream),
+			filters(r, name),
 			tagEditor.Section(r, name, tags, err)},
 		Actions: []ui.Action{r.Action("View events", url(r, "events"), "logs:FilterLogEvents").As(ui.Primary),
 			r.Action("Edit", url(r, "edit"), "logs:PutRetentionPolicy"),

@@ -23,12 +23,15 @@ func Register(o page.Router, files fs.FS) {
 		return r.Follow(page.Outcome{URL: index})
 	})
 	sections := sync.OnceValues(func() ([]section, error) { return readSections(files) })
-	o.Page(searchPath, func(r *page.Request) (*ui.Page, error) {
+	o.Handle("GET "+searchPath, func(_ http.ResponseWriter, r *page.Request) error {
 		if files == nil {
-			return nil, page.ErrNotFound
+			return page.ErrNotFound
 		}
 		all, err := sections()
-		return search(all, r.Value("q")), err
+		if err != nil {
+			return err
+		}
+		return r.Render(http.StatusOK, search(all, r.Value("q")))
 	})
 	o.Handle("GET "+ui.ManualPath+"/{name...}", func(w http.ResponseWriter, r *page.Request) error {
 		if files == nil {

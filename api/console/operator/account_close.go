@@ -99,8 +99,8 @@ func (p pages) closeAccountForm(r *page.Request) (*ui.Page, error) {
 	}
 	owned, err := p.inventory(r, a)
 	return ui.Confirmation{Verb: "Close account", Title: "Close " + a.Name + "?", Parent: accountLink(a),
-			Effect: "The account is suspended and its instances stop. Unless you resume it in time, it is then deleted with " +
-				"everything that it owns.",
+			Effect: "The account is suspended and its instances stop. Unless you resume it in time, it is then " +
+				"deleted with everything that it owns.",
 			Lead: "It now owns:", Items: owned,
 			Body: []ui.Component{ownAccountWarning(r, a,
 				"Closing it ends your session. To reopen it, run on the front end: eucad account resume "+a.Name)},

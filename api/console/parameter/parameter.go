@@ -167,7 +167,9 @@ func history(r *page.Request, name string) ui.Section {
 		t.Add("", ui.Number(*v.Version), value, ui.List(labels...),
 			ui.Time(*v.LastModifiedDate), ui.Mono(query.Val(v.LastModifiedUser)))
 	}
-	return ui.Box("History", t)
+	options := "-parameter-version --name=" + name + " --parameter-version N --labels LABEL" // a name needs no quotes
+	return ui.Box("History", t,
+		ui.Code{Label: "Add or remove a label with", Text: "aws ssm label" + options + "\naws ssm unlabel" + options})
 }
 
 func reveal(r *page.Request) (page.Outcome, error) {

@@ -55,7 +55,7 @@ func sources() []Source {
 			Watch: cache.Watch{Buckets: true}},
 		of("Parameter", "ssm:DescribeParameters", parameters, "ssm:parameter", "ssm_parameter"),
 		of("Secret", "secretsmanager:ListSecrets", secrets, "", "secretsmanager_secret"),
-		of("Log group", "logs:ListLogGroups", logGroups, "logs:log-group", "logs_group"),
+		of("Log group", "logs:DescribeLogGroups", logGroups, "logs:log-group", "logs_group"),
 		of("Queue", "sqs:ListQueues", linked("sqs", messaging.Queues), "sqs:queue", "sqs_queue"),
 		of("Topic", "sns:ListTopics", linked("sns", messaging.Topics), "sns:topic", "sns_topic"),
 		of("Event rule", "events:ListRules", rules, "events:rule", "events_rule", "events_bus"),

@@ -148,6 +148,7 @@ func (e Ref) Page(r *page.Request) (*ui.Page, *Entity, error) {
 		simulate := r.Action("Simulate", page.URL(SimulatorURL, "principal", found.ARN), "iam:SimulatePrincipalPolicy")
 		p.Actions = append([]ui.Action{simulate, found.Action(r, "Edit", e.Kind.action("Update*"), "/edit")},
 			p.Actions...)
+		p.Body = []ui.Component{ui.Box("Details", found.details(), found.commands())}
 	}
 	e.AddOwner(r, p)
 	return p, &found, nil
@@ -156,6 +157,27 @@ func (e Ref) Page(r *page.Request) (*ui.Page, *Entity, error) {
 // AddOwner names the entity's stack on a page about it.
 func (e Ref) AddOwner(r *page.Request, p *ui.Page) {
 	owner.Add(p, owner.Find(r, "AWS::IAM::"+string(e.Kind), e.Name))
+}
+
+// commands returns those that change the details which have no form, or nil. Names need no quotes in a shell.
+func (e *Entity) commands() ui.Component {
+	noun := e.Kind.Noun()
+	var lines []string
+	add := func(command, options string) {
+		lines = append(lines, "aws iam "+command+" --"+noun+"-name="+e.Name+options)
+	}
+	if e.Boundary != "" {
+		add("put-"+noun+"-permissions-boundary", " --permissions-boundary POLICY_ARN")
+		add("delete-"+noun+"-permissions-boundary", "")
+	}
+	if len(e.Tags) > 0 {
+		add("tag-"+noun, " --tags Key=KEY,Value=VALUE")
+		add("untag-"+noun, " --tag-keys KEY")
+	}
+	if lines == nil {
+		return nil
+	}
+	return ui.Code{Label: "Change these with the AWS CLI", Text: strings.Join(lines, "\n")}
 }
 
 func (e *Entity) details() (d ui.Details) {
