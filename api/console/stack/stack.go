@@ -9,7 +9,7 @@ import (
 
 	"eucad/api/cloudformation/wire"
 	"eucad/api/console/cache"
-	"eucad/api/console/history"
+	trail "eucad/api/console/history"
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -28,7 +28,7 @@ const (
 // Register adds the pages.
 func Register(o page.Router) {
 	o.Page(base, list)
-	o.Page(base+"/detail", history.Linked(tab(overview)))
+	o.Page(base+"/detail", trail.Linked(tab(overview)))
 	o.Page(base+"/resources", tab(resourceList))
 	o.Page(base+"/template", tab(templateView))
 	o.Page(base+"/change-sets", tab(changeSetList))
