@@ -11,8 +11,8 @@ var operateHowTos = []howTo{
 	{page: "docs/operate/maintenance.md", before: "start_cloud; launch",
 		after: "await_state running; eucad instances | grep -vc $node",
 		want:  `\n2\n$`}, // the heading, and the instance on the other node
-	{page: "docs/operate/monitoring.md", before: "start_cloud; launch; call DeleteKeyPair || true",
-		after: "await_state terminated", want: `t3\.micro.*\neucad_.*RunInstances +OK .*DeleteKeyPair +MissingParameter`},
+	{page: "docs/operate/monitoring.md", before: "start_cloud; launch", after: "await_state terminated",
+		want: `Volume pool .*\neucad_instances`},
 	{page: "docs/operate/restore.md", before: `start_cloud; eucad backup; eucad backup --all --to "$PWD/mnt/backups"
 		cp "$EUCAD_DIR/backup.key" .; lose_store=1`,
 		after: "eucad restore --confirm --yes || true; call DescribeImages", // the log's first backup may have been cut off
