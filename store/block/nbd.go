@@ -198,7 +198,8 @@ type session struct {
 	size int64
 	conn net.Conn
 	in   *bufio.Reader
-	out  []byte // answers that have yet to be written; of the reader
+	out  []byte    // answers that have yet to be written; of the reader
+	slow *watchdog // likewise
 
 	mu sync.Mutex // of writes to conn
 
@@ -223,7 +224,7 @@ func serve(ctx context.Context, c net.Conn, dev device, size int64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	s := &session{ctx: ctx, dev: dev, size: size, conn: c, in: bufio.NewReaderSize(c, 64<<10),
-		work: make(chan *request)}
+		work: make(chan *request), slow: watchdogOf(dev)}
 	defer func() { free(s.out) }()
 	defer s.waiting.Wait()
 	defer close(s.work)
@@ -298,7 +299,10 @@ func (s *session) begin(r *request) error {
 		if r.flags&cmdFlagFUA != 0 {
 			break
 		}
-		if err := s.dev.write(atOnce, r.data, r.off); !errors.Is(err, errSlow) && !errors.Is(err, ErrWritesLost) {
+		s.slow.start() // a file server that hangs blocks even a write to the page cache
+		err := s.dev.write(atOnce, r.data, r.off)
+		s.slow.stop()
+		if !errors.Is(err, errSlow) && !errors.Is(err, ErrWritesLost) {
 			free(r.data)
 			return s.answer(r, errnoOf(err))
 		}
@@ -348,7 +352,7 @@ func (s *session) check(r *request) syscall.Errno {
 
 // finish does a request that takes its time, and answers it.
 func (s *session) finish(r *request, slow *watchdog) {
-	if r.kind == cmdRead && s.canSplice(r) && s.spliceRead(r) {
+	if r.kind == cmdRead && s.canSplice(r) && s.spliceRead(r, slow) {
 		return
 	}
 	var err error

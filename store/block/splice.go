@@ -23,11 +23,17 @@ func (s *session) canSplice(r *request) bool {
 }
 
 // spliceRead reports whether it has answered a read.
-func (s *session) spliceRead(r *request) bool {
+func (s *session) spliceRead(r *request, slow *watchdog) bool {
 	var m splice.Message
 	defer m.Release()
 	dev, ok := s.dev.(splicer)
-	if !ok || m.AddBytes(appendReply(nil, r.cookie, 0)) != nil || dev.splice(s.ctx, &m, r.off, r.n) != nil {
+	if !ok || m.AddBytes(appendReply(nil, r.cookie, 0)) != nil {
+		return false
+	}
+	slow.start()
+	err := dev.splice(s.ctx, &m, r.off, r.n)
+	slow.stop()
+	if err != nil {
 		return false
 	}
 	s.mu.Lock()
