@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"os"
 	"slices"
@@ -52,18 +53,40 @@ func OpenHeartbeat(path string) *Heartbeat {
 
 // Run beats until ctx ends. Call it while the server takes requests.
 func (h *Heartbeat) Run(ctx context.Context) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { // a state disk that delays a beat stalls no volume
+		for clock.Sleep(ctx, clock.System, beatEvery) {
+			h.mu.Lock()
+			h.observe()
+			h.mu.Unlock()
+		}
+	})
 	for h.beat(); ctx.Err() == nil; h.beat() {
 		clock.Sleep(ctx, clock.System, beatEvery)
 	}
 	return nil
 }
 
+// beat writes without the lock, so that a slow disk delays no report.
 func (h *Heartbeat) beat() {
 	h.mu.Lock()
-	defer h.mu.Unlock()
 	now := h.observe()
-	if err := h.save(now); err != nil {
+	gaps, changed := slices.Clone(h.gaps), h.unsaved
+	h.unsaved = false
+	h.mu.Unlock()
+
+	var err error
+	if changed {
+		text, _ := json.Marshal(gaps) // times cannot fail
+		err = os.WriteFile(h.path, text, 0o600)
+	}
+	// It also tries to beat if the gaps cannot be written, as on a full disk.
+	if err = errors.Join(err, os.Chtimes(h.path, now, now)); err != nil {
 		slog.Debug("cannot record that the volume server runs", "err", err)
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.unsaved = true // the file may have been deleted
 	}
 }
 
@@ -80,17 +103,6 @@ func (h *Heartbeat) observe() (now time.Time) {
 	})
 	h.unsaved = h.unsaved || len(h.gaps) < before
 	return now
-}
-
-// save also tries to beat if the gaps cannot be written, as on a full disk.
-func (h *Heartbeat) save(now time.Time) error {
-	if h.unsaved {
-		text, err := json.Marshal(h.gaps)
-		h.unsaved = err != nil || os.WriteFile(h.path, text, 0o600) != nil
-	}
-	err := os.Chtimes(h.path, now, now)
-	h.unsaved = h.unsaved || err != nil // the file may have been deleted
-	return err
 }
 
 // report returns the recent gaps, and none for nil.
