@@ -66,7 +66,21 @@ func (s *Server) createAccounts(r *http.Request) (out AccountBatch, err error) {
 		}
 		return tx.Audit(ctx)
 	})
+	if err == nil {
+		auditEach(r, out.Created)
+	}
 	return out, err
+}
+
+// auditEach adds the records that each account would have got if it had been created alone.
+func auditEach(r *http.Request, created []Credentials) {
+	t, limits := trailingOf(r), strings.Join(limitWords(r.URL.Query().Get("limits")), ",")
+	for _, c := range created {
+		t.parts = append(t.parts, part{"CreateAccount", c.Account, map[string]string{"name": c.Name}})
+		if limits != "" {
+			t.parts = append(t.parts, part{"SetLimits", c.Account, map[string]string{"name": c.Name, "set": limits}})
+		}
+	}
 }
 
 type accountLine struct {

@@ -41,6 +41,14 @@ type trailing struct {
 
 	account     string // that the call concerns
 	findAccount func(*http.Request) string
+
+	parts []part
+}
+
+// A part is what a call has done to one of several accounts. It gets a record of its own, in that account's trail.
+type part struct {
+	action, account string
+	parameters      map[string]string
 }
 
 type trailingKey struct{}
@@ -81,25 +89,35 @@ func (s *Server) trailed(h http.Handler) http.Handler {
 		if t.account == "" && t.code == "" { // the call may have created or restored what it names
 			t.account = s.accountConcerned(r)
 		}
-		e := audit.New(t.call, s.DB.Now())
-		e.Recipient = t.account
-		e.Who.User, e.Error, e.Parameters = r.Header.Get(operatorHeader), t.code, map[string]string{}
-		if c, ok := r.Context().Value(consoleKey{}).(ConsoleCaller); ok {
-			e.Who.User, e.Who.ID, e.Agent = cmp.Or(c.Person, ConsoleUser), c.Session, cloud.Clip(c.UserAgent)
-			e.FromConsole = "true"
-		}
+		parameters := map[string]string{}
 		given := r.URL.Query()
 		for _, name := range []string{"id", "name", "domain", "kind"} {
 			given.Add(name, r.PathValue(name))
 		}
 		for name, values := range given {
 			if values = slices.DeleteFunc(values, func(v string) bool { return v == "" }); len(values) > 0 {
-				e.Parameters[name] = strings.Join(values, ",")
+				parameters[name] = strings.Join(values, ",")
 			}
 		}
-		s.Trail.Add(e)
+		s.record(r, &t, t.call.RequestID, part{t.call.Action, t.account, parameters})
+		for _, p := range t.parts {
+			s.record(r, &t, rand.Text(), p)
+		}
 		s.Trail.Flush() // after a crash, the store could supply the call, but not its parameters
 	})
+}
+
+func (s *Server) record(r *http.Request, t *trailing, id string, p part) {
+	call := t.call
+	call.Action, call.RequestID = p.action, id
+	e := audit.New(call, s.DB.Now())
+	e.Recipient = p.account
+	e.Who.User, e.Error, e.Parameters = r.Header.Get(operatorHeader), t.code, p.parameters
+	if c, ok := r.Context().Value(consoleKey{}).(ConsoleCaller); ok {
+		e.Who.User, e.Who.ID, e.Agent = cmp.Or(c.Person, ConsoleUser), c.Session, cloud.Clip(c.UserAgent)
+		e.FromConsole = "true"
+	}
+	s.Trail.Add(e)
 }
 
 // Calls are what a search of the audit trail finds.

@@ -36,6 +36,7 @@ func TestClassOfAccounts(t *testing.T) {
 	student := s.Browser()
 	student.Get("/login/key").Fill("Access key ID", rows[3][2]).Fill("Secret access key", rows[3][3]).Press("Log in")
 	student.Get("/quotas?q=vcpus").Has("vcpus Compute 0 of 2", "eucad account limit cy-lee")
+	student.Get("/event-history").Has("CreateAccount", "SetLimits").Lacks("CreateAccounts")
 	student.Get("/buckets/_create").Fill("Name", "homework").Press("Create")
 	student.Send(http.MethodPut, "/buckets/homework/content?key=a", strings.NewReader("text"))
 	student.Get("/quotas?q=object-gib").Has("object-gib Storage 1 of 5")
