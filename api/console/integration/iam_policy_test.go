@@ -32,7 +32,8 @@ func TestPolicies(t *testing.T) {
 	p = p.Click("Edit").Fill("Document", noResource).Press("Save").Refused("Document", "must contain resources").
 		Fill("Document", allow("s3:"+strings.Repeat("x", 7000))).Press("Save").Refused("Document", "6144")
 	b.Get("/policies").Click("mine").Click("v1").Has(`"s3:*"`, "not in use")
-	p = p.Fill("Document", allow("ssm:*")).Press("Save").Has("Version v6", `"ssm:*"`).Lacks("v1").
+	p = p.Fill("Document", allow("ssm:*")).Press("Save").Refused("Version to delete", "Choose").
+		Fill("Version to delete", "v1").Press("Save").Has("Version v6", `"ssm:*"`).Lacks("v1").
 		Press("Use this version").Has("Version v2").Click("Delete version").Press("Delete").Has("Deleted the version v3.")
 
 	s.Root.Query("iam:CreateUser", "UserName", "u", "PermissionsBoundary", arn).OK()

@@ -22,7 +22,7 @@ const shownInput = "shown-values"
 
 // submit runs a form's Submitter, after merging the changes of others into the posted fields.
 func (r *Request) submit(build Builder, submit Submitter) (Outcome, error) {
-	if !r.PostForm.Has(shownInput) {
+	if r.Session == nil || !r.PostForm.Has(shownInput) {
 		return r.run(submit)
 	}
 	defer r.lockEdits()()
@@ -47,7 +47,7 @@ func (r *Request) submit(build Builder, submit Submitter) (Outcome, error) {
 // lockEdits lets one form of an account at a time read the current values and save its own.
 func (r *Request) lockEdits() (unlock func()) {
 	account := ""
-	if r.Session != nil && !r.Session.Viewer.Operator { // operators edit the same things from different accounts
+	if !r.Session.Viewer.Operator { // operators edit the same things from different accounts
 		account = r.Session.Viewer.Account
 	}
 	entry, _ := r.mux.editors.LoadOrStore(account, new(sync.Mutex))

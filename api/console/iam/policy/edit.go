@@ -49,9 +49,10 @@ func editForm(r *page.Request) (*ui.Page, error) {
 	}
 	if len(all) >= maxVersions {
 		replace := ui.Field{Name: "Replace", Label: "Version to delete", Type: ui.Select,
-			Help: "The policy has as many versions as it can have, so saving deletes one."}
+			Options: []ui.Option{{Label: "Choose one"}}, // a default could be merged into a form that has not shown it
+			Help:    "The policy has as many versions as it can have, so saving deletes one."}
 		for _, id := range unused(all) {
-			replace.Value, replace.Options = id, append(replace.Options, ui.Option{Value: id, Label: id})
+			replace.Options = append(replace.Options, ui.Option{Value: id, Label: id})
 		}
 		form.Fields = append(form.Fields, replace)
 	}
@@ -70,9 +71,12 @@ func edit(r *page.Request) (page.Outcome, error) {
 		return page.Done(next, "You did not change the document, so no version was added."), nil
 	}
 	var steps []entity.Step
-	if old := r.Value("Replace"); old != "" {
+	if old := r.Value("Replace"); r.Form.Has("Replace") {
 		if err := checkDocument(document); err != nil { // a typing error must not cost a version
 			return page.Outcome{}, err
+		}
+		if old == "" {
+			return page.Outcome{}, page.Invalid("Replace", "Choose the version to delete.")
 		}
 		steps = append(steps, step(policy, "Delete the version "+old,
 			&wire.DeletePolicyVersionInput{PolicyArn: &arn, VersionId: &old}))

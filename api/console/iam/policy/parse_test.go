@@ -1,18 +1,16 @@
 package policy
 
 import (
-	"net/url"
 	"testing"
 
 	"eucad/api/iam/wire"
 )
 
-func FuzzAddContext(f *testing.F) {
+func FuzzContextEntries(f *testing.F) {
 	f.Add("aws:TagKeys=a\n\naws:TagKeys = b=c\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		params := url.Values{}
-		if err := addContext(params, text); err != nil && len(params) > 0 {
-			t.Errorf("refused %q, but added %v", text, params)
+		if entries, err := contextEntries(text); err != nil && len(entries) > 0 {
+			t.Errorf("refused %q, but returned %v", text, entries)
 		}
 	})
 }
