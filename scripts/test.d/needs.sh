@@ -51,6 +51,15 @@ need_prometheus() {
 		step "cannot download Prometheus, so its tests will be skipped"
 }
 
+# need_exim only unpacks the mail server, because installing it would replace this machine's.
+need_exim() {
+	packages libgnutls-dane0 libidn12 libdb5.3
+	[ -x "$build/exim/usr/sbin/exim4" ] ||
+		(mkdir -p "$build/exim" && cd "$build/exim" && apt-get download -qq exim4-daemon-light &&
+			dpkg -x ./*.deb . && rm ./*.deb) ||
+		step "cannot download Exim, so its test will be skipped"
+}
+
 # need_resolved only unpacks systemd-resolved, because installing it would replace /etc/resolv.conf.
 need_resolved() {
 	packages dbus-daemon dnsmasq-base

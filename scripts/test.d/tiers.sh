@@ -18,7 +18,7 @@ xen       | long   | guests hosts xen | hyper/libvirt hyper/hypertest roles/plan
 stock     | long   | guests stock | hyper/libvirt hyper/pci net/firewall net/linux scripts/package* scripts/image/stock* scripts/image/trixie scripts/e2e/*stock* | An emulated Debian server with real KVM, AppArmor and firewalls; the libvirt of Debian 13
 ha        | long   | ceph patroni tofu guests | roles/frontend/database roles/frontend/lead roles/frontend/member roles/frontend/redundancy roles/cluster store/sql/postgres store/block/fence scripts/lab.d/ha* scripts/lab.d/grow.sh roles/command/deploy/maintain* scripts/e2e/ha_* docs/install/high-availability.md docs/install/grow.md | Growth to three hosts with Patroni, Ceph and guests, and the loss of each
 ceph      | long   | ceph guests | store/block roles/peer/volume scripts/lab.d/ceph | Volumes in a real Ceph cluster
-clients   | long   | clients ansible cdk inventory plugin prometheus servers sops tofu eucad | api/*/wire/* api/protocol api/query api/service/empty api/sigv4 api/ssm api/tagging api/ec2/testdata/clients net/balancer/proxy roles/command/cdk store/object/remote scripts/genwire scripts/tofu docs/examples | Every OpenTofu resource type, the CDK, Ansible, Cloud Custodian, the SDK for Go, MinIO, nginx, Prometheus, sops
+clients   | long   | clients ansible cdk exim inventory plugin prometheus servers sops tofu eucad | api/*/wire/* api/protocol api/query api/service/empty api/sigv4 api/sns/email api/ssm api/tagging api/ec2/testdata/clients net/balancer/proxy roles/command/cdk store/object/remote scripts/genwire scripts/tofu docs/examples | Every OpenTofu resource type, the CDK, Ansible, Cloud Custodian, the SDK for Go, MinIO, nginx, Prometheus, sops
 install   | long   | browser ansible installer tofu guests hosts | roles/command/catalog roles/command/deploy roles/command/hostcmd roles/command/pxe roles/host net/boot scripts/ansible scripts/image scripts/package* scripts/up docs/start/quick-start.md | Packages, Ansible and PXE installs, the quick start, a Debian guest with cloud-init
 guides    | long   | dig guests hosts | docs/README.md docs/start docs/use docs/operate docs/research docs/examples scripts/manual/doctest scripts/up scripts/lab.d/cluster.sh | The tutorials and guides, in the order of the index, on one real trial cloud
 site      | long   | guests hosts distros proxy selinux | net/linux roles/command/deploy roles/frontend/selfcheck roles/host roles/testguest scripts/image/trixie scripts/package* scripts/up store/base/distro *selinux* *diskless* | eucad selftest, shared and diskless hosts, proxies, Debian 13, SELinux, a stand-in for Enterprise Linux with rpm and dnf
@@ -198,7 +198,7 @@ tier_workloads() {
 
 tier_clients() {
 	PATH=$build/sops/bin:$PATH:$build/minio/bin
-	PATH+=:$build/prometheus/usr/bin:$build/plugin/bin
+	PATH+=:$build/exim/usr/sbin:$build/prometheus/usr/bin:$build/plugin/bin
 	timed "running the clients" run_required clients
 	timed "comparing the wire types with the SDK for Go" scripts/genwire/conformance/test
 }
