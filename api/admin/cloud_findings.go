@@ -116,6 +116,7 @@ func backupFindings(b LastBackup) []Finding {
 func checkedFindings(c Checkup) (found []Finding) {
 	for _, f := range c.Findings {
 		if f.Severity() != OK && f.Key != keyBackup && !f.ownTrouble {
+			f.Cached = true
 			found = append(found, f)
 		}
 	}

@@ -24,6 +24,8 @@ const (
 	pageTime = 500 * time.Millisecond
 
 	statusItems = 8 // of each kind of work
+
+	hostChecks = "the hosts' own checks"
 )
 
 var errNoAnswer = fmt.Errorf("no answer within %s", statusTime)
@@ -131,8 +133,10 @@ func (s *Server) findings(ctx context.Context, hosts func() Checkup) (c CloudSta
 	checkup := hosts()
 	c.Gaps = []Gap{}
 	c.HostsChecked = checkup.Finished
-	if checkup.Finished.IsZero() {
-		c.Gaps = append(c.Gaps, Gap{"the hosts' own checks", "the first round is still running"})
+	if age := time.Since(checkup.Finished); checkup.Finished.IsZero() {
+		c.Gaps = append(c.Gaps, Gap{hostChecks, "the first round is still running"})
+	} else if age > watchedLifetime+checkupLifetime {
+		c.Gaps = append(c.Gaps, Gap{hostChecks, "the last round is " + Roughly(age) + " old, and a new one is running"})
 	}
 	found, err := stored()
 	if err != nil {

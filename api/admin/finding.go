@@ -21,6 +21,7 @@ type Finding struct {
 
 	Key     string `json:"key,omitempty"` // see Identity
 	Settled bool   `json:"-"`             // its source keeps it from coming and going, so it is reported at once
+	Cached  bool   `json:"-"`             // it comes from a checkup, and may have ended since
 
 	ownTrouble bool // of this front end, as a checkup has found it
 }

@@ -14,7 +14,8 @@ func (f *FrontEnd) buildWatch() (err error) {
 		StoreFile: filepath.Join(cfg.Dir, StoreFile), Objects: f.objects.Store, Shares: f.Disks.Shares(),
 		Zones: f.zones.Clusters, PoolSpace: f.Pools.Space, Addresses: f.admin.AddressPools})
 	f.notifier, err = notify.New(notify.Options{Config: cfg.Notifications, Cloud: notify.CloudName(cfg), DB: db,
-		Clock: db.Clock(), Troubles: db.Troubles(), Findings: f.admin.Findings, Changed: f.capacity.Changed})
+		Clock: db.Clock(), Troubles: db.Troubles(), Findings: f.admin.Findings, Changed: f.capacity.Changed,
+		Undecided: f.capacity.Undecided})
 	f.admin.Capacities, f.admin.TestNotifications = f.capacity, f.notifier.Test
 	return err
 }

@@ -114,6 +114,13 @@ func TestStatusWhenNothingAnswers(t *testing.T) {
 		s.Backup == nil || s.Backup.Made.IsZero() || s.Nodes == nil {
 		t.Errorf("while the head is frozen: %s", out)
 	}
+	c.await("the lost host is a finding", func() error {
+		if out, _ := c.try("status", "--all"); !strings.Contains(out, "critical: head: ") ||
+			!strings.Contains(out, "no volume server of zone "+zone) {
+			return errors.New(out)
+		}
+		return nil
+	})
 	thaw()
 
 	defer c.freeze(c.front)()

@@ -207,3 +207,13 @@ func (m *Monitor) Findings() (found []admin.Finding) {
 	}
 	return found
 }
+
+// Undecided reports whether a finding, by its identity, could still hold although Findings lacks it. After a restart,
+// the storage may not answer, or its growth may not show yet.
+func (m *Monitor) Undecided(id string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.ContainsFunc(m.gauges, func(g *gauge) bool {
+		return admin.Finding{Key: g.key()}.Identity() == id && g.isUndecided()
+	})
+}

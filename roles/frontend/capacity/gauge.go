@@ -88,6 +88,11 @@ func (g *gauge) judge() admin.Severity {
 	return admin.OK
 }
 
+func (g *gauge) isUndecided() bool {
+	mayGrow := g.size > 0 && g.used*100 >= g.size*(growingPercent-margin)
+	return g.err != nil || g.measured.IsZero() || mayGrow && !g.trend.isSteady()
+}
+
 // capacity describes g at the monotonic time now, which is wall on the cloud's clock.
 func (g *gauge) capacity(now, wall time.Time) admin.Capacity {
 	c := admin.Capacity{Kind: g.kind, Name: g.name, Used: g.used, Size: g.size, Severity: g.severity}

@@ -2,11 +2,14 @@ package capacity
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
+
+	"golang.org/x/sync/singleflight"
 
 	"eucad/api/admin"
 	"eucad/roles/config"
@@ -96,8 +99,22 @@ func (o *Options) disks() []source {
 	return all
 }
 
+// directory returns a function that measures a file system. It gives up when its context ends, because statfs hangs
+// while a file server is down, and a front end must still be able to stop.
 func directory(dir string) func(context.Context) (used, size int64, err error) {
-	return func(context.Context) (int64, int64, error) { return block.DirSpace(dir) }
+	var calls singleflight.Group
+	return func(ctx context.Context) (int64, int64, error) {
+		select {
+		case r := <-calls.DoChan("", func() (any, error) {
+			used, size, err := block.DirSpace(dir)
+			return [2]int64{used, size}, err
+		}):
+			space := r.Val.([2]int64)
+			return space[0], space[1], r.Err
+		case <-ctx.Done():
+			return 0, 0, errors.New("its file system does not answer")
+		}
+	}
 }
 
 func sameFileSystem(a, b string) bool {

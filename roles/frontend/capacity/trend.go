@@ -59,9 +59,11 @@ func (t trend) timeLeft(free int64, now time.Time) (_ time.Duration, ok bool) {
 	return timeToUse(free, max(t.rate(), t.within(shortWindow, now).rate()))
 }
 
+func (t trend) isSteady() bool { return len(t) > 0 && t[len(t)-1].at.Sub(t[0].at) >= steadySpan }
+
 // steadyTimeLeft is timeLeft for the long window alone.
 func (t trend) steadyTimeLeft(free int64) (_ time.Duration, ok bool) {
-	if len(t) == 0 || t[len(t)-1].at.Sub(t[0].at) < steadySpan {
+	if !t.isSteady() {
 		return 0, false
 	}
 	return timeToUse(free, t.rate())

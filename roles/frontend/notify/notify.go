@@ -46,6 +46,9 @@ type Options struct {
 	// Findings returns what needs the operator now, and whether the list is complete. A value on Changed asks for a look.
 	Findings func(context.Context) (_ []admin.Finding, complete bool)
 	Changed  <-chan struct{}
+
+	// Undecided, if not nil, reports whether it is too early to say that the finding with an identity has ended.
+	Undecided func(id string) bool
 }
 
 // A backlog is what a destination has yet to get.
@@ -112,7 +115,8 @@ func (n *Notifier) pass(ctx context.Context) error {
 	if ctx.Err() != nil { // the findings of a front end that is stopping mean nothing
 		return nil
 	}
-	for _, e := range n.tracker.update(n.scrubbed(found), complete, n.opt.Clock.Now(), n.opt.Clock.Wall()) {
+	sure := func(id string) bool { return complete && (n.opt.Undecided == nil || !n.opt.Undecided(id)) }
+	for _, e := range n.tracker.update(n.scrubbed(found), sure, n.opt.Clock.Now(), n.opt.Clock.Wall()) {
 		for _, r := range n.recipients {
 			r.add(e)
 		}

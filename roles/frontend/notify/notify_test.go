@@ -100,10 +100,14 @@ func TestEachChangeIsSentOnce(t *testing.T) {
 	s.complete = false
 	s.after(time.Hour, "")
 	s.complete = true
+	s.opt.Undecided = func(id string) bool { return id == pool(admin.Warning, 0).Identity() }
+	s.after(time.Hour, "")
+	s.opt.Undecided = nil
 	s.after(time.Hour, "resolved pool at 93")
 
 	disk := func(n int) admin.Finding { return admin.Finding{Host: "n1", What: fmt.Sprint("only ", n, " % free")} }
 	s.after(20*time.Second, "", disk(4))
+	s.after(time.Minute, "", admin.Finding{Host: "n2", What: "does not answer during a restart", Cached: true})
 	s.after(time.Minute, "")
 	s.after(time.Minute, "critical only 4 % free", disk(4))
 	for range 10 {

@@ -12,6 +12,9 @@ const (
 	// settleTime is how long a finding must last before it is reported. A restart of a host is over by then.
 	settleTime = 30 * time.Second
 
+	// cachedSettleTime is that for the checks of hosts, which must fail in two rounds.
+	cachedSettleTime = 2 * time.Minute
+
 	// calmTime is how long a finding must be absent before it counts as resolved, so that one that comes and goes is
 	// reported once. It also lets a front end that has just started find its problems again.
 	calmTime = 5 * time.Minute
@@ -45,8 +48,8 @@ func newTracker() tracker {
 	return tracker{map[string]Event{}, map[string]time.Time{}, map[string]time.Time{}}
 }
 
-// update returns the events that found implies. Nothing is resolved unless found is complete.
-func (t *tracker) update(found []admin.Finding, complete bool, now, wall time.Time) (events []Event) {
+// update returns the events that found implies. A finding is resolved only if its absence is sure.
+func (t *tracker) update(found []admin.Finding, sure func(id string) bool, now, wall time.Time) (events []Event) {
 	current, silent, worse := map[string]admin.Severity{}, map[string]bool{}, map[string]time.Time{}
 	for _, f := range found {
 		id := f.Identity()
@@ -60,7 +63,8 @@ func (t *tracker) update(found []admin.Finding, complete bool, now, wall time.Ti
 		if reported, ok := t.open[id]; ok && reported.Severity.AtLeast(f.Severity()) {
 			continue
 		}
-		if worse[id] = since(t.worse, id, now); f.Settled || now.Sub(worse[id]) >= settleTime {
+		worse[id] = since(t.worse, id, now)
+		if now.Sub(worse[id]) >= settling(f) {
 			t.open[id] = Event{wall, stateNew, f.Severity(), f.Host, f.What, f.Fix, f.Settled}
 			events = append(events, t.open[id])
 		}
@@ -69,10 +73,11 @@ func (t *tracker) update(found []admin.Finding, complete bool, now, wall time.Ti
 	for _, id := range slices.Sorted(maps.Keys(t.open)) {
 		e := t.open[id]
 		severity, lasts := current[id]
-		if !complete || silent[e.Host] || lasts && severity.AtLeast(e.Severity) { // a silent host may still have it
+		if !sure(id) || silent[e.Host] || lasts && severity.AtLeast(e.Severity) { // a silent host may still have it
 			continue
 		}
-		switch better[id] = since(t.better, id, now); {
+		better[id] = since(t.better, id, now)
+		switch {
 		case now.Sub(better[id]) < calmTime:
 		case lasts: // it is reported again if it worsens again
 			e.Severity = severity
@@ -84,6 +89,16 @@ func (t *tracker) update(found []admin.Finding, complete bool, now, wall time.Ti
 	}
 	t.worse, t.better = worse, better
 	return events
+}
+
+func settling(f admin.Finding) time.Duration {
+	switch {
+	case f.Settled:
+		return 0
+	case f.Cached:
+		return cachedSettleTime
+	}
+	return settleTime
 }
 
 func since(times map[string]time.Time, id string, now time.Time) time.Time {
