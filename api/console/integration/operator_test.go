@@ -132,7 +132,8 @@ func TestOverviewAndFindings(t *testing.T) {
 	b.Get("/operator").Has("there is no full backup yet")
 	recordFullBackup := func(made time.Time, more string) {
 		s.Must(s.FrontEnd().DB().Write(t.Context(), func(tx store.Tx) error {
-			return tx.PutSetting(t.Context(), "last-full-backup", `{"made": "`+made.Format(time.RFC3339)+`"`+more+`}`)
+			return tx.PutSetting(t.Context(), "last-full-backup",
+				`{"path": "/b", "key_copied": true, "made": "`+made.Format(time.RFC3339)+`"`+more+`}`)
 		}))
 	}
 	recordFullBackup(time.Now().AddDate(0, 0, -3), "")
