@@ -26,6 +26,7 @@ type Overview struct {
 	Launches  map[string]int64  `json:"launches"`  // those that are pending, by phase
 	Waiting   []Instance        `json:"waiting"`   // those that are not at rest, oldest first
 	Troubles  []trouble.Trouble `json:"troubles"`
+	Storage   []Capacity        `json:"storage"` // as last measured
 
 	fleet place.Fleet
 }
@@ -59,6 +60,7 @@ const (
 func (s *Server) overview(ctx context.Context) (Overview, error) {
 	o := Overview{At: s.DB.Now(), FrontEnds: s.FrontEnds.List(), Troubles: s.DB.Troubles().All(),
 		Launches: map[string]int64{phaseFencing: 0, phaseStarting: 0, phaseStalled: 0}}
+	o.Storage = slices.DeleteFunc(s.Capacities.All(), func(c Capacity) bool { return !c.IsStorage() })
 	var clusters []cloud.Cluster
 	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
 		if clusters, err = ec2.Clusters.All(ctx, rx); err != nil {

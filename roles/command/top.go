@@ -20,7 +20,7 @@ import (
 func topCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "top",
-		Usage: "show a live view of zone and node usage, and of instances in transition",
+		Usage: "show a live view of zone, storage and node usage, and of instances in transition",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "once", Usage: "print once and exit (the default without a " +
 			"terminal)"}, jsonFlag()},
 		Action: func(ctx context.Context, c *cli.Command) error {
@@ -93,6 +93,13 @@ func overviewRows(t table, o admin.Overview, most int) {
 	for _, z := range o.Zones {
 		t.row(z.Name, z.Instances, full(z.Used.CPUs, z.Capacity.CPUs), full(z.Used.MemoryMiB, z.Capacity.MemoryMiB),
 			admin.Counts(z.Nodes))
+	}
+	t.row()
+	t.row("STORAGE", "FULL", "USED")
+	for _, c := range o.Storage {
+		if c.Kind != admin.KindDatabase && c.Size > 0 {
+			t.row(c.Label(), bar(c.Percent()), c.Amount())
+		}
 	}
 	if len(o.Waiting) > 0 {
 		t.row()
