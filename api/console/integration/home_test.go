@@ -36,7 +36,8 @@ func TestHomeFollowsPermissions(t *testing.T) {
 	attach("AmazonS3FullAccess")
 	b.Get("/").Has("Buckets").Lacks("Instances")
 	attach("AmazonEC2FullAccess")
-	b.Get("/").Has("Launch instance", "Checked: load balancers", "lack the permissions: web services, stacks, certificates, quotas.")
+	b.Get("/").Has("Launch instance", "Checked: load balancers",
+		"lack the permissions: web services, stacks, certificates, quotas.")
 }
 
 // importCertificate imports one that expires after a time.
