@@ -27,9 +27,9 @@ const (
 // StoreDatabase is the name of the database with the cloud's records.
 const StoreDatabase = "store"
 
-var capacityLabels = map[string]string{KindPool: "Volume pool", KindState: "Front end disk", KindObjects: "Object storage",
-	KindBackups: "Backups", KindDatabase: "Database", KindCPUs: "vCPUs", KindMemory: "Memory",
-	KindAddresses: "Public addresses"}
+var capacityLabels = map[string]string{KindPool: "Volume pool", KindState: "Front end disk",
+	KindObjects: "Object storage", KindBackups: "Backups", KindDatabase: "Database", KindCPUs: "vCPUs",
+	KindMemory: "Memory", KindAddresses: "Public addresses"}
 
 // A Capacity says how much of something is in use.
 type Capacity struct {

@@ -21,7 +21,7 @@ var alive = map[string]string{
 	"api/console/ui":                      "fields are read by its templates",
 	"api/console/ui.Chart":                "its template calls its methods",
 	"api/console/ui.Frame.Help":           "a template calls it",
-	"api/console/parameter.tagsInput":     "fields are read by SSM, as JSON",
+	"roles/frontend/notify.message":       "its recipients read it, as JSON",
 	"api/console/stream":                  "fields are read by its template, and by the page's script",
 	"api/console/resourcemap":             "fields are read by its template",
 	"api/cloudformation.Failure":          "eucad explain --json prints it",

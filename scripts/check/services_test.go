@@ -153,7 +153,9 @@ var borrowed = map[string][]string{
 	"api/console/scaling":    {"elb"},
 	"api/console/webservice": {"elb"},
 	"api/console/operator":   {"ec2"},
-	"api/console/quota":      {"elb.Module", "acm.Module", "route53.Module"},
+	"api/console/search": {"route53.ParseRecordID", "route53.Record", "route53.ZoneID", "route53.Set", "route53.ID",
+		"ssm.ResourceID"}, // the IDs of rows, which the change feed names
+	"api/console/quota": {"elb.Module", "acm.Module", "route53.Module"},
 
 	// Its permissions are on instances. It explains from their networks why an agent cannot connect.
 	"api/ssm/managed": {"ec2", "outbox", "store.Tags", "store.AccessKeys"},

@@ -9,6 +9,8 @@ import (
 	"eucad/store/cloud"
 )
 
+const invalidBatch = "InvalidChangeBatch"
+
 // encountered matches AWS's wording for a malformed name or value, and captures the reason and the input.
 var encountered = regexp.MustCompile(`\w+ \(([^()]+)\) encountered with '(.*?)'(?:'?\]?$|'?, )`)
 
@@ -26,10 +28,10 @@ func plain(err error, nameField string) error {
 		return page.Invalid(nameField, "A DNS name cannot have spaces, or characters outside ASCII: %s", m[2])
 	case m != nil:
 		return page.Invalid(nameField, "%s: %s", m[1], m[2])
-	case f.Code == "InvalidChangeBatch" && strings.HasSuffix(f.Msg, "but it already exists]"):
+	case f.Code == invalidBatch && strings.HasSuffix(f.Msg, "but it already exists]"):
 		return page.Invalid(nameField, "A record with this name and type already exists. Edit that one instead.")
-	case f.Code == "InvalidChangeBatch":
-		return cloud.Faultf(f.Code, "%s", strings.TrimSuffix(strings.TrimPrefix(f.Msg, "["), "]"))
+	case f.Code == invalidBatch:
+		return page.Reworded(err, strings.TrimSuffix(strings.TrimPrefix(f.Msg, "["), "]"))
 	}
 	return err
 }

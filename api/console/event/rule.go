@@ -16,6 +16,8 @@ import (
 	"eucad/store/cloud"
 )
 
+const notFound = "ResourceNotFoundException"
+
 func state(text *string) ui.Value {
 	word, _, _ := strings.Cut(query.Val(text), "_WITH_")
 	return ui.State(strings.ToLower(word))
@@ -114,7 +116,7 @@ func create(r *page.Request) (page.Outcome, error) {
 	switch err := r.Exec(&wire.DescribeRuleInput{EventBusName: bus, Name: name}); { // PutRule would replace it
 	case err == nil:
 		return page.Outcome{}, page.Invalid("Name", "A rule with this name already exists.")
-	case cloud.FaultCode(err) != "ResourceNotFoundException":
+	case cloud.FaultCode(err) != notFound:
 		return page.Outcome{}, err
 	}
 	return putRule(r, &wire.PutRuleInput{EventBusName: bus, Name: name, Description: r.Optional("Description")})

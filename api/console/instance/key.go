@@ -16,6 +16,8 @@ import (
 	"eucad/store/cloud"
 )
 
+const duplicateKey = "InvalidKeyPair.Duplicate"
+
 const (
 	newKey     = "…" // in place of a key pair's name, which is ASCII
 	newKeyName = "NewKeyName"
@@ -100,7 +102,7 @@ func keyPage(name, private string, next page.Outcome) *ui.Page {
 // repeated handles the failure to create a launch's key pair. If the user has reloaded the page with the private key,
 // the launch has already happened, and the outcome leads to it.
 func (s spec) repeated(r *page.Request, failure error) (page.Outcome, error) {
-	if cloud.FaultCode(failure) != "InvalidKeyPair.Duplicate" || r.ClientToken() == "" {
+	if cloud.FaultCode(failure) != duplicateKey || r.ClientToken() == "" {
 		return page.Outcome{}, failure
 	}
 	launched, err := lookup.Instances(r,

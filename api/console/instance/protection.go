@@ -63,9 +63,9 @@ func (p protection) warn(r *page.Request, c *ui.Confirmation, instances []wire.I
 // explain returns err, but in the console's words if a protection has caused it.
 func explain(err error) error {
 	for _, p := range []protection{fromTermination, fromStop} {
-		if code := cloud.FaultCode(err); code != "" && strings.Contains(ui.Failed(err).Text, p.attribute) {
-			return cloud.Faultf(code, "The instance has %s protection. Turn it off with Change protection on its page.",
-				p.noun)
+		if cloud.FaultCode(err) != "" && strings.Contains(ui.Failed(err).Text, p.attribute) {
+			return page.Reworded(err,
+				"The instance has "+p.noun+" protection. Turn it off with Change protection on its page.")
 		}
 	}
 	return err

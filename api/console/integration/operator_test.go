@@ -97,7 +97,7 @@ func TestDrain(t *testing.T) {
 	b.Get(n1).Click("Drain").Press("Drain")
 	await(t, s, b, n1, "is live-migrating to").Has("0 of 1 done")
 	b.Get("/operator/tasks").Has("move from n1 to " + hostile + " " + id + " second")
-	b.Get("/operator").Has("Nodes in service 1 and 1 cordoned", "move from n1", "4 of 16") // it uses capacity on both nodes
+	b.Get("/operator").Has("Nodes in service 1 and 1 cordoned", "move from n1", "4 of 16") // on both nodes
 	s.Release()
 	await(t, s, b, n1, "The node is empty").Has(id + " second running Done was live-migrated to " + hostile).
 		Press("Uncordon")

@@ -13,6 +13,8 @@ import (
 	"eucad/store/cloud"
 )
 
+const duplicate = "InvalidKeyPair.Duplicate"
+
 // Register adds the pages.
 func Register(o page.Router) {
 	o.Page("/key-pairs", list)
@@ -73,7 +75,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 		}}, nil
 }
 
-var nameField = ui.Field{Name: "KeyName", Label: "Name", Required: true, Causes: []string{"InvalidKeyPair.Duplicate"}}
+var nameField = ui.Field{Name: "KeyName", Label: "Name", Required: true, Causes: []string{duplicate}}
 
 func createForm(*page.Request) (*ui.Page, error) {
 	return &ui.Page{Title: "Create key pair", Parent: parent,
@@ -88,7 +90,7 @@ func createForm(*page.Request) (*ui.Page, error) {
 func create(r *page.Request) (page.Outcome, error) {
 	name, format := r.Value("KeyName"), r.Value("KeyFormat")
 	out, err := r.Call[wire.CreateKeyPairOutput](r.Bind(&wire.CreateKeyPairInput{}, "KeyName", "KeyType", "KeyFormat"))
-	if cloud.FaultCode(err) == "InvalidKeyPair.Duplicate" { // as after a reload of the page with the private key
+	if cloud.FaultCode(err) == duplicate { // as after a reload of the page with the private key
 		return page.Outcome{}, page.Invalid("KeyName", "The key pair %s already exists. Its private key cannot be shown "+
 			"again. If you have not saved it, delete the key pair and create another.", name)
 	}

@@ -29,6 +29,13 @@ func Invalid(field, format string, args ...any) error {
 	return InField(field, cloud.Faultf("InvalidParameterValue", format, args...))
 }
 
+// Reworded returns an API's error with its code and another message.
+func Reworded(err error, message string) error {
+	var f cloud.Fault
+	f.Code, f.Msg = cloud.FaultCode(err), message
+	return &f
+}
+
 type noticeError struct{ ui.Notice }
 
 func (e noticeError) Error() string { return e.Title }

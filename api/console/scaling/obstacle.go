@@ -13,6 +13,8 @@ import (
 	"eucad/store/cloud"
 )
 
+const noTemplate = "InvalidLaunchTemplateId.NotFound"
+
 // templateWatch has the tables that obstacle reads.
 var templateWatch = cache.Watch{Tables: []string{"launch_template", "launch_template_version", "key_pair"},
 	Cloud: []string{"image"}}
@@ -28,7 +30,7 @@ func obstacle(r *page.Request, id, version string) (why string, unknown error) {
 		return false
 	}
 	v, err := lookup.TemplateVersion(r, id, version)
-	if cloud.FaultCode(err) == "InvalidLaunchTemplateId.NotFound" {
+	if cloud.FaultCode(err) == noTemplate {
 		return "Its launch template has been deleted.", nil
 	}
 	if missing(err) {

@@ -14,6 +14,8 @@ import (
 	"eucad/store/module/route53"
 )
 
+const noZone = "NoSuchHostedZone"
+
 func hostedZones(r *page.Request) (found []Resource, err error) {
 	all, err := dns.ListZones(r)
 	for _, z := range all {
@@ -65,7 +67,7 @@ func changedRecords(r *page.Request, ids []string) (all []Resource, _ error) {
 		found, _, err := readRecords(r, 1, &wire.ListResourceRecordSetsInput{HostedZoneId: &zone,
 			StartRecordName: new(record.Format(name)), StartRecordType: &strings.Split(id, " ")[2],
 			MaxItems: new(int64(maxAlike))})
-		if err != nil && cloud.FaultCode(err) != "NoSuchHostedZone" {
+		if err != nil && cloud.FaultCode(err) != noZone {
 			return nil, err
 		}
 		all = append(all, slices.DeleteFunc(found, func(x Resource) bool { return x.row != id })...)

@@ -15,7 +15,8 @@ var FrontEndOnly = []string{"acme", "aws-names", "backup-every", "console", "con
 	"full-backup-keep", "full-backup-to", "database-traffic-gib", "objects", "policy", "prices",
 	"serial-ssh", "sla", "tls-cert", "tls-key", "types", "unencrypted-buckets", "usage-days",
 	"cpu-overcommit", "disk-overcommit", "memory-overcommit", "trusted-proxies",
-	"database-gib", "objects-gib", "notify", "smtp", "smtp-from", "smtp-password-file", "sns-reach", "tenant-restores", "zones"}
+	"database-gib", "objects-gib", "notify",
+	"smtp", "smtp-from", "smtp-password-file", "sns-reach", "tenant-restores", "zones"}
 
 // ParseTargets reads lines of HOST [NAME=VALUE…]. defaults holds NAME=VALUE words for all hosts.
 // A NAME is zone, or that of a setting.

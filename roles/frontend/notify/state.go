@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 
@@ -38,7 +39,7 @@ func (n *Notifier) load(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, storeTime)
 	defer cancel()
 	var text string
-	s := state{Open: n.tracker.open}
+	var s state
 	err := n.opt.DB.Read(ctx, func(rx store.Rx) (err error) {
 		if text, err = rx.Setting(ctx, setting); err != nil || text == "" {
 			return err
@@ -49,6 +50,7 @@ func (n *Notifier) load(ctx context.Context) {
 		slog.Warn("cannot read which findings were reported", "err", err)
 	}
 	n.keeper.saved = text
+	maps.Copy(n.tracker.open, s.Open)
 	for _, r := range n.recipients {
 		r.backlog = s.Backlogs[r.id]
 	}
