@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"eucad/api/admin"
-	"eucad/roles/frontend/recycle"
 	"eucad/roles/frontend/share"
 	"eucad/roles/loop"
 	"eucad/store"
@@ -123,12 +122,8 @@ func (m *Monitor) update(ctx context.Context, g *gauge) {
 		g.used, g.size, g.measured = used, size, now
 		g.trend = g.trend.add(sample{now, used})
 	}
-	g.err, g.due = err, now.Add(max(minInterval, recycle.NextMeasurement(size-used)))
-	if g.isCostly() && err == nil {
-		g.due = now.Add(max(costlyInterval, restFactor*now.Sub(begun)))
-	} else if g.title == "" || err != nil {
-		g.due = now.Add(maxInterval)
-	}
+	g.err = err
+	g.due = now.Add(g.interval(now.Sub(begun)))
 	severity := g.judge()
 	tight := severity != admin.OK || g.held.Reclaimable > 0
 	count := err == nil && g.holders != nil && tight && (severity != g.severity || !now.Before(g.countDue))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"eucad/api/admin"
+	"eucad/roles/frontend/recycle"
 	"eucad/roles/frontend/share"
 	"eucad/store/base/size"
 )
@@ -60,6 +61,19 @@ const manyAddresses = 2000
 
 func (g *gauge) isCostly() bool {
 	return g.costly || g.kind == admin.KindAddresses && g.used > manyAddresses
+}
+
+// interval returns the time until the next measurement in the background, given how long the last one took.
+func (g *gauge) interval(took time.Duration) time.Duration {
+	switch {
+	case g.err != nil:
+		return maxInterval
+	case g.isCostly(), !admin.Capacity{Kind: g.kind}.IsStorage():
+		return max(costlyInterval, restFactor*took)
+	case g.title == "", g.kind == admin.KindDatabase:
+		return maxInterval
+	}
+	return max(minInterval, recycle.NextMeasurement(g.size-g.used)) // guests can fill a disk that fast
 }
 
 // judge returns the severity of the last measurement. What the Recycle Bin would free by itself does not count.
