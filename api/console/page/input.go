@@ -57,10 +57,10 @@ func (r *Request) Bind[In any](in *In, names ...string) *In {
 
 func (r *Request) bind(in reflect.Value, names []string) {
 	for _, name := range names {
-		if r.Value(name) == "" {
-			continue
-		}
 		member := in
+		if r.Value(name) == "" { // a wrong name must fail in every test of the form, and not only if the field is filled
+			member = reflect.New(in.Type().Elem())
+		}
 		for part := range strings.SplitSeq(name, ".") {
 			if member.IsNil() {
 				member.Set(reflect.New(member.Type().Elem()))

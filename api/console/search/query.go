@@ -49,7 +49,8 @@ func (l listing) list(r *page.Request, ids []string) (found []Resource, _ error)
 	in := reflect.New(reflect.TypeOf(l.in))
 	in.Elem().Set(reflect.ValueOf(l.in))
 	if len(ids) > 0 {
-		in.Elem().FieldByName("Filters").Set(reflect.ValueOf(lookup.Only(l.filter, ids)))
+		isFilters := func(name string) bool { return name == "Filters" || name == "Filter" } // AWS has both
+		in.Elem().FieldByNameFunc(isFilters).Set(reflect.ValueOf(lookup.Only(l.filter, ids)))
 	}
 	for len(found) < maxListed {
 		out, err := r.Call[any](in.Interface())

@@ -42,7 +42,7 @@ func newMessage(cloud string, b backlog) message {
 		counts[e.label()]++
 	}
 	m := message{Cloud: cloud, Findings: b.Events, Omitted: b.Omitted,
-		Summary: fmt.Sprintf("eucad %s: %s", cloud, admin.Counts(counts))}
+		Summary: fmt.Sprintf("[eucad] %s: %s", cloud, admin.Counts(counts))}
 	content, _ := json.Marshal(m) // strings and times cannot fail
 	m.ID = fmt.Sprintf("%.16x", sha256.Sum256(content))
 	m.Text = m.Summary + "\n```\n" + chatText.Replace(m.body()) + "```"

@@ -171,7 +171,7 @@ func TestTextIsInertAndHasNoSecrets(t *testing.T) {
 		t.Fatal(err)
 	}
 	mail, post := <-server.Messages, <-s.posts
-	if len(server.Messages) > 0 || mail.Get("Subject") != "eucad test-1: 1 critical" || mail.Get("Bcc") != "" {
+	if len(server.Messages) > 0 || mail.Get("Subject") != "[eucad] test-1: 1 critical" || mail.Get("Bcc") != "" {
 		t.Errorf("%d more mails, and the subject %q", len(server.Messages), mail.Get("Subject"))
 	}
 	for _, text := range []string{mail.Body, post.Text, post.Findings[0].What} {
