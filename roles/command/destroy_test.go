@@ -23,7 +23,7 @@ var sparing = map[string]string{
 		image catalog, image list, instance console, instances, members, metrics, node capacity, node groups,
 		node lending, node list, orphan list, pool list, pool status, print, rebalance preview, recycle-bin list,
 		recycle-bin status, replay, report, sim console, sim env, site-network list, sla, sso show, tasks, token list,
-		top, trace export, trace generate, usage, zone list, help, volume list`,
+		status, top, trace export, trace generate, usage, zone list, help, volume list`,
 	"it adds something, and deletes only what it has made": `account create, account domain add, account key create,
 		backup, backup key, ca replace, image import, image pull, image update-keys, install, orphan adopt, selftest, sim,
 		site-network add, sso allow, token create, zone add`,
