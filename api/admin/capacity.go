@@ -52,8 +52,13 @@ type Capacities interface {
 // Label names c for people.
 func (c Capacity) Label() string { return strings.TrimSpace(capacityLabels[c.Kind] + " " + c.Name) }
 
-// Percent returns how full c is.
-func (c Capacity) Percent() int64 { return c.Used * 100 / max(c.Size, 1) }
+// Percent returns how full c is, or 0 if it has no known limit.
+func (c Capacity) Percent() int64 {
+	if c.Size == 0 {
+		return 0
+	}
+	return c.Used * 100 / c.Size
+}
 
 // Amount returns a text such as "2 GiB of 8 GiB".
 func (c Capacity) Amount() string {

@@ -15,9 +15,9 @@ func TestMixedCPUs(t *testing.T) {
 	const drain = "node drain sim-eucad-1a-1 --dry-run"
 	c.prints("node groups", "^eucad-1a/amd EPYC-Milan sim-eucad-1a-2 EPYC-Rome common lacks the CPU features erms")
 	c.until(func() bool { return strings.Contains(c.eucad(strings.Fields(drain)...), "lacks") })
-	c.prints(drain, c.id+` \d+ restart sim-eucad-1a-2 .*lacks the CPU features erms`)
-	c.prints(drain+" --live", c.id+` \d+ stay - .*lacks`)
-	c.prints(drain+" --stop", c.id+` \d+ stop`)
+	c.prints(drain, c.id+` alice restart sim-eucad-1a-2 .*lacks the CPU features erms`)
+	c.prints(drain+" --live", c.id+` alice stay - .*lacks`)
+	c.prints(drain+" --stop", c.id+` alice stop`)
 	c.prints("node drain missing --dry-run", "There is no node")
 	c.prints("node list", "^sim-eucad-1a-1 .* in service")
 	c.prints("node baseline missing", "There is no migration group")
@@ -31,7 +31,7 @@ func TestMixedCPUs(t *testing.T) {
 	c.prints("node baseline eucad-1a/amd", "from EPYC-Milan to EPYC-Rome")
 	c.prints("node baseline eucad-1a/amd", "is up to date")
 	c.prints("audit --changes", "UpdateCPUBaseline OK")
-	c.prints(drain, c.id+` \d+ restart`)
+	c.prints(drain, c.id+` alice restart`)
 	c.call("Action=RebootInstances&InstanceId.1=" + c.id)
 	c.until(func() bool { return strings.Contains(c.eucad(strings.Fields(drain)...), "live-migrate") })
 }

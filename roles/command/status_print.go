@@ -15,8 +15,8 @@ import (
 const (
 	statusFindings = 3
 	statusGaps     = 2
-	statusCapacity = 10
 	statusWork     = 2
+	screenLines    = 24 // capacity gets those that are left
 )
 
 // first returns the first n of a list unless all are wanted, and how many it leaves out.
@@ -28,7 +28,27 @@ func first[T any](list []T, n int, all bool) (shown []T, more int) {
 }
 
 func printStatus(w io.Writer, s admin.CloudStatus, all bool) error {
-	t := newTable(w)
+	head := rendered(func(t table) { findingRows(t, s, all) })
+	if len(s.Capacity) == 0 {
+		_, err := io.WriteString(w, head)
+		return err
+	}
+	state := rendered(func(t table) { stateRows(t, s, all) })
+	const blankLines = 2
+	lines := screenLines - strings.Count(head+state, "\n") - blankLines
+	_, err := fmt.Fprint(w, head, "\n", rendered(func(t table) { capacityRows(t, s, lines, all) }), "\n", state)
+	return err
+}
+
+func rendered(fill func(table)) string {
+	var text strings.Builder
+	t := newTable(&text)
+	fill(t)
+	_ = t.Flush() // a Builder takes everything
+	return text.String()
+}
+
+func findingRows(t table, s admin.CloudStatus, all bool) {
 	t.row(headline(s)) // monitoring systems show the first line
 	findings, moreFindings := first(s.Findings, statusFindings, all)
 	for _, f := range findings {
@@ -44,13 +64,6 @@ func printStatus(w io.Writer, s admin.CloudStatus, all bool) error {
 	if more := moreFindings + moreGaps; more > 0 {
 		t.row(fmt.Sprintf("and %d more; see eucad status --all", more))
 	}
-	if len(s.Capacity) > 0 {
-		t.row()
-		capacityRows(t, s, all)
-		t.row()
-		stateRows(t, s, all)
-	}
-	return t.Flush()
 }
 
 func headline(s admin.CloudStatus) string {
@@ -65,18 +78,13 @@ func headline(s admin.CloudStatus) string {
 	return fmt.Sprintf("%s: %s (%s UTC)", strings.ToUpper(string(s.Health)), summary, s.At.Format(time.DateTime))
 }
 
-// capacityRows leaves out the emptiest storage if there is too much to show.
-func capacityRows(t table, s admin.CloudStatus, all bool) {
-	urgency := func(c admin.Capacity) int64 {
-		if !c.IsStorage() {
-			return 200
-		}
-		return c.Percent()
-	}
+// capacityRows leaves out the emptiest resources if it would need more lines than it has.
+func capacityRows(t table, s admin.CloudStatus, lines int, all bool) {
 	fullest := slices.SortedStableFunc(slices.Values(s.Capacity), func(a, b admin.Capacity) int {
-		return cmp.Compare(urgency(b), urgency(a))
+		return cmp.Compare(b.Percent(), a.Percent())
 	})
-	shown, more := first(fullest, statusCapacity, all)
+	const ownLines = 2 // the heading, and the count of the others
+	shown, more := first(fullest, lines-ownLines, all || len(fullest) < lines)
 	t.row("CAPACITY", "USED", "FULL", "FORECAST")
 	for _, c := range s.Capacity {
 		switch {

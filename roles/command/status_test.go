@@ -20,14 +20,14 @@ func TestStatusFitsOneScreen(t *testing.T) {
 			Size: 500})
 		s.Work.FirstTasks = append(s.Work.FirstTasks, admin.Task{What: hostile})
 	}
-	s.Findings = append(s.Findings, admin.Finding{What: "the worst"})
+	s.Findings = append(s.Findings, admin.Finding{What: "the worst", Fix: "act"})
 	s.Judge()
 	var out strings.Builder
 	if err := printStatus(&out, s, false); err != nil {
 		t.Fatal(err)
 	}
 	text := out.String()
-	if lines := strings.Count(text, "\n"); lines > 30 || strings.Contains(text, "\x1b") || strings.Contains(text, "\nOK") {
+	if lines := strings.Count(text, "\n"); lines > 24 || strings.Contains(text, "\x1b") || strings.Contains(text, "\nOK") {
 		t.Errorf("%d lines:\n%s", lines, text)
 	}
 	for _, want := range []string{"CRITICAL: 1 critical, 500 unknown, 500 warning", "critical: the worst", "pool p499",
