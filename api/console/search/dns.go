@@ -6,6 +6,7 @@ import (
 
 	"eucad/api/console/dns"
 	"eucad/api/console/page"
+	"eucad/api/console/ui"
 	"eucad/api/query"
 	"eucad/api/route53/wire"
 	"eucad/api/service"
@@ -43,19 +44,25 @@ func records(r *page.Request) ([]Resource, error) {
 	}
 	return page.Items(r, page.Collection[Resource]{Name: "to search: DNS records", Table: "route53_record",
 		Key: func(x *Resource) (id, order string) { return x.row, "" },
-		List: func(ids []string) (all []Resource, _ error) {
+		List: func(ids []string) ([]Resource, error) {
 			if ids != nil {
 				return changedRecords(r, ids)
 			}
-			for _, z := range zones {
-				found, more, err := readRecords(r, maxListed-len(all),
-					&wire.ListResourceRecordSetsInput{HostedZoneId: new(dns.ZoneID(&z))})
-				if all = append(all, found...); err != nil || more {
-					return page.OrMore(all, more, err)
-				}
-			}
-			return all, nil
+			all, more, err := allRecords(r, zones)
+			ui.SortFunc(all, func(a, b Resource) int { return strings.Compare(a.row, b.row) }) // as Key does
+			return page.OrMore(all, more, err)
 		}})
+}
+
+func allRecords(r *page.Request, zones []wire.HostedZone) (all []Resource, more bool, _ error) {
+	for _, z := range zones {
+		found, more, err := readRecords(r, maxListed-len(all),
+			&wire.ListResourceRecordSetsInput{HostedZoneId: new(dns.ZoneID(&z))})
+		if all = append(all, found...); err != nil || more {
+			return all, more, err
+		}
+	}
+	return all, false, nil
 }
 
 // changedRecords reads the records whose rows have these IDs. It asks for each by name and type, because the listing
