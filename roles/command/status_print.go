@@ -72,6 +72,9 @@ func headline(s admin.CloudStatus) string {
 		counts[string(f.Severity())]++
 	}
 	summary := admin.Counts(counts)
+	if counts[string(admin.Warning)] > 1 { // it sorts last
+		summary += "s"
+	}
 	if s.Health == admin.OK {
 		summary = "no findings"
 	}

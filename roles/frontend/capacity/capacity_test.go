@@ -77,3 +77,15 @@ func TestSteadyGrowthWarnsEarly(t *testing.T) {
 		}
 	}
 }
+
+func TestForecastFollowsABurst(t *testing.T) {
+	var samples trend
+	now := start
+	for second := 0; second <= 600; second += 5 {
+		now = start.Add(time.Duration(second) * time.Second)
+		samples = samples.add(sample{now, int64(second/100 + 100*max(0, second-560))})
+	}
+	if got, _ := samples.timeLeft(2000, now); got.Round(time.Second) != 20*time.Second {
+		t.Errorf("%s are left, want 20s", got)
+	}
+}

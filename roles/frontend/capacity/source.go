@@ -66,7 +66,7 @@ func (o *Options) pool(zone, id, location string) source {
 		measure: func(ctx context.Context) (int64, int64, error) { return o.PoolSpace(ctx, zone, id) },
 		holders: func(ctx context.Context) (share.Holders, error) { return o.Shares.HoldersOfPool(ctx, zone, id) },
 		title:   strings.TrimSpace("the volume pool "+location) + " of zone " + zone,
-		effect:  "guests' writes pause",
+		effect:  "guests' writes pause, and the largest account's can from 95 %",
 		fix:     "add space to the pool, or move volumes to another with eucad pool move"}
 }
 

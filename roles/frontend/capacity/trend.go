@@ -6,11 +6,12 @@ import (
 )
 
 const (
-	sampleEvery = 20 * time.Second // at most
+	sampleEvery = 10 * time.Second // at most
 
-	// The long window averages out imports and deletions. The short one notices a guest that has begun to fill a disk.
+	// The long window averages out imports and deletions. The others notice a guest that has begun to fill a disk.
 	longWindow  = 6 * time.Hour
 	shortWindow = 5 * time.Minute
+	burstWindow = 30 * time.Second
 	steadySpan  = 30 * time.Minute // of samples, before their trend can cause a warning
 
 	horizon = 365 * 24 * time.Hour // beyond which a forecast means nothing
@@ -54,9 +55,9 @@ func (t trend) rate() float64 {
 	return (n*sumXY - sumX*sumY) / (n*sumXX - sumX*sumX)
 }
 
-// timeLeft returns when free will be used up at the faster of the two windows' rates.
+// timeLeft returns when free will be used up at the fastest of the windows' rates.
 func (t trend) timeLeft(free int64, now time.Time) (_ time.Duration, ok bool) {
-	return timeToUse(free, max(t.rate(), t.within(shortWindow, now).rate()))
+	return timeToUse(free, max(t.rate(), t.within(shortWindow, now).rate(), t.within(burstWindow, now).rate()))
 }
 
 func (t trend) isSteady() bool { return len(t) > 0 && t[len(t)-1].at.Sub(t[0].at) >= steadySpan }

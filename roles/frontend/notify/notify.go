@@ -189,6 +189,7 @@ func (n *Notifier) Test(ctx context.Context) ([]admin.Finding, error) {
 	}
 	m := newMessage(n.opt.Cloud, backlog{Events: []Event{{Time: n.opt.Clock.Wall(), State: stateNew, Severity: admin.OK,
 		What: "this is a test, which an operator has requested"}}})
+	m.Summary = "[eucad] " + n.opt.Cloud + ": test"
 	results := make([]admin.Finding, len(n.recipients))
 	var all sync.WaitGroup
 	for i, r := range n.recipients {
