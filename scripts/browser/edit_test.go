@@ -30,6 +30,7 @@ func TestTwoBrowsersEditOneQueue(t *testing.T) {
 	other.Follow("Save")
 	one.Follow("Save")
 	one.Has("Nothing was saved", delay+" is now: 7")
+	one.Expect("status 422")
 	one.Inspect("conflict")
 	stored(`"DelaySeconds":"7"`)
 	one.Follow("Save")
