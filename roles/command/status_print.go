@@ -84,7 +84,7 @@ func headline(s admin.CloudStatus) string {
 // capacityRows leaves out the emptiest resources if it would need more lines than it has.
 func capacityRows(t table, s admin.CloudStatus, lines int, all bool) {
 	fullest := slices.SortedStableFunc(slices.Values(s.Capacity), func(a, b admin.Capacity) int {
-		return cmp.Compare(b.Percent(), a.Percent())
+		return cmp.Or(cmp.Compare(b.Percent(), a.Percent()), cmp.Compare(b.Used, a.Used))
 	})
 	const ownLines = 2 // the heading, and the count of the others
 	shown, more := first(fullest, lines-ownLines, all || len(fullest) < lines)
