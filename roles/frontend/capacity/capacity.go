@@ -54,7 +54,7 @@ func New(o Options) *Monitor {
 func (m *Monitor) Run(ctx context.Context) error {
 	m.setLife(ctx)
 	defer m.work.Wait()
-	defer m.setLife(nil)
+	defer m.stop()
 	var listed time.Time
 	return loop.New(m.clock, m.opt.DB.Troubles(), "capacity", minInterval, func(ctx context.Context) error {
 		now := m.clock.Now()
@@ -71,6 +71,13 @@ func (m *Monitor) setLife(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.life = ctx
+}
+
+// stop lets no further measurement begin.
+func (m *Monitor) stop() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.life = nil
 }
 
 // followSources gives each source a gauge. While the store does not answer, the known ones stay.
