@@ -3,6 +3,7 @@ package model
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -200,13 +201,28 @@ func (c *cloud) start(p *process) {
 			c.t.Fatalf("%s has exited: %v", p.name, cmd.ProcessState)
 		default:
 		}
-		return admin.NewClient(p.dir).Call(c.t.Context(), "GET", "/orphans", new(any))
+		return p.ready(c.t.Context())
 	})
 	if p.rewound {
 		c.awaitLead()
 		c.eucad("restore", "--confirm", "--yes")
 		p.rewound = false
 	}
+}
+
+// ready returns an error until p answers, and while an election is open. A front end on PostgreSQL answers before it
+// has migrated the store, which can take longer than a command waits for a leader.
+func (p *process) ready(ctx context.Context) error {
+	client := admin.NewClient(p.dir)
+	if err := client.Call(ctx, "GET", "/orphans", new(any)); err != nil {
+		return err
+	}
+	var all []admin.FrontEnd
+	decided := func(f admin.FrontEnd) bool { return f.Leader || f.Problem != "" }
+	if client.Call(ctx, "GET", "/front-ends", &all) == nil && !slices.ContainsFunc(all, decided) {
+		return fmt.Errorf("no front end leads yet: %+v", all)
+	}
+	return nil // it may be no front end, or lack its database
 }
 
 func (p *process) stop(signal syscall.Signal) {
