@@ -1,12 +1,14 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"net/http"
 	"net/netip"
 	"slices"
+	"time"
 
 	"eucad/store"
 	"eucad/store/cloud"
@@ -52,6 +54,7 @@ func listed(ctx context.Context, rx store.Rx, instances ...cloud.Instance) ([]Li
 	names, err1 := namesOf(ctx, rx, instances, ownerOf)
 	addresses, public, err2 := addressesByInstance(ctx, rx, instances)
 	tags, err3 := tagsByInstance(ctx, rx, instances)
+	impaired, err4 := impairedVolumesOf(ctx, rx, instances)
 	list := make([]ListedInstance, len(instances))
 	for at, i := range instances {
 		list[at] = ListedInstance{Instance: names.instance(i), AccountID: i.AccountID, CPUs: i.CPUs, MemoryMiB: i.MemoryMiB,
@@ -59,8 +62,23 @@ func listed(ctx context.Context, rx store.Rx, instances ...cloud.Instance) ([]Li
 		for _, t := range tags[i.ID] {
 			list[at].Tags[t.Key] = t.Value
 		}
+		for _, m := range i.Volumes {
+			if _, ok := impaired[m.VolumeID]; ok && i.State == cloud.Running {
+				list[at].Why = cmp.Or(list[at].Why, "I/O is paused on "+m.VolumeID)
+			}
+		}
 	}
-	return list, errors.Join(err1, err2, err3)
+	return list, errors.Join(err1, err2, err3, err4)
+}
+
+func impairedVolumesOf(ctx context.Context, rx store.Rx, instances []cloud.Instance) (map[string]time.Time, error) {
+	var ids []string
+	for _, i := range instances {
+		for _, m := range i.Volumes {
+			ids = append(ids, m.VolumeID)
+		}
+	}
+	return ec2.ImpairedVolumes(ctx, rx, ids)
 }
 
 // maxTagQueries is the number of an account's instances from which one query reads the tags of all that it has.

@@ -22,6 +22,7 @@ type Volume struct {
 	Type      string   `json:"type"`
 	SizeGiB   int64    `json:"size_gib"`
 	State     string   `json:"state"`
+	Impaired  bool     `json:"impaired,omitempty"`  // it cannot complete I/O
 	Instances []string `json:"instances,omitempty"` // more than one only with Multi-Attach
 }
 
@@ -59,7 +60,7 @@ func (s *Server) listVolumes(r *http.Request) (list []Volume, err error) {
 	}
 	sets := map[string]ec2.PoolSet{}
 	var aliases cloud.ZoneAliases
-	var volumes []cloud.Volume
+	var statuses []ec2.VolumeStatus
 	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
 		for _, zone := range s.Clusters() {
 			sets[zone], err = ec2.PoolsOf(ctx, rx, zone)
@@ -70,10 +71,14 @@ func (s *Server) listVolumes(r *http.Request) (list []Volume, err error) {
 		if aliases, err = ec2.ZoneAliases(ctx, rx); err != nil {
 			return err
 		}
+		var volumes []cloud.Volume
 		if account == "" {
 			volumes, err = ec2.Volumes.All(ctx, rx)
 		} else {
 			volumes, err = ec2.Volumes.List(ctx, rx, account)
+		}
+		if err == nil {
+			statuses, err = ec2.VolumeStatuses(ctx, rx, volumes)
 		}
 		return err
 	})
@@ -84,11 +89,12 @@ func (s *Server) listVolumes(r *http.Request) (list []Volume, err error) {
 		return nil, err
 	}
 	list = []Volume{}
-	for _, v := range volumes {
-		in := poolName(sets[aliases.Cluster(v.Zone)], &v)
+	for _, v := range statuses {
+		in := poolName(sets[aliases.Cluster(v.Zone)], &v.Volume)
 		if !v.Hidden() && (pool == "" || filepath.Clean(in) == filepath.Clean(pool)) {
 			list = append(list, Volume{ID: v.ID, AccountID: v.AccountID, Zone: v.Zone, Pool: in, Type: v.Type,
-				SizeGiB: v.SizeGiB, State: string(v.State), Instances: attachedTo(&v)})
+				SizeGiB: v.SizeGiB, State: string(v.State), Impaired: !v.ImpairedSince().IsZero(),
+				Instances: attachedTo(&v.Volume)})
 		}
 	}
 	return list, s.DB.Read(ctx, func(rx store.Rx) error { return nameVolumes(ctx, rx, list) })

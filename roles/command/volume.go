@@ -42,6 +42,9 @@ func volumeCommand() *cli.Command {
 func printVolumes(t table, all []admin.Volume) {
 	t.row("VOLUME", "ACCOUNT", "ZONE", "POOL", "TYPE", "GIB", "STATE", "INSTANCE", "NAME")
 	for _, v := range all {
+		if v.Impaired {
+			v.State += ",impaired"
+		}
 		t.row(v.ID, v.Account, v.Zone, v.Pool, v.Type, v.SizeGiB, v.State, strings.Join(v.Instances, ","),
 			shortName(v.Name))
 	}

@@ -3,6 +3,7 @@ package integration
 import (
 	"cmp"
 	"context"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -62,6 +63,13 @@ func TestOutagesAreShown(t *testing.T) {
 				b.Get("/instances").Has("running, impaired")
 				b.Get("/instances/"+instance).Has("running, impaired", tt.instance)
 				b.Get("/").Has("impaired", instance, cmp.Or(tt.volume, tt.instance))
+				if got := string(s.Admin("GET", "/volumes")); strings.Contains(got, `"impaired":true`) != (tt.volume != "") {
+					t.Errorf("the operator's volumes: %s", got)
+				}
+				if got := string(s.Admin("GET", "/instances")); !strings.Contains(got, "I/O is paused on "+volume) &&
+					!strings.Contains(got, "its node is unreachable") {
+					t.Errorf("the operator's instances: %s", got)
+				}
 				if tt.volume == "" {
 					healthy(all[:2]...)
 				} else {
