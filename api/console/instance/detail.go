@@ -171,12 +171,15 @@ func network(r *page.Request, i *wire.Instance) ui.Section {
 		r.Action("Change security groups", ui.Resource(*i.InstanceId).URL+"/security-groups", groupsPermission(i))}}
 }
 
+// unknownUser stands for the user of an image that has been deregistered, or that was made from such a one.
+const unknownUser = "LOGIN"
+
 // sshUser returns the user that probably gets the key pair. image may be nil.
 func (s Sources) sshUser(r *page.Request, image *wire.Image) string {
 	if image == nil {
-		return "root"
+		return unknownUser
 	}
-	return cmp.Or(s.SSHUser(r.Context(), *image.ImageId), "root")
+	return cmp.Or(s.SSHUser(r.Context(), *image.ImageId), unknownUser)
 }
 
 func connect(r *page.Request, i *wire.Instance, user string) ui.Section {
@@ -192,6 +195,9 @@ func connect(r *page.Request, i *wire.Instance, user string) ui.Section {
 		return s
 	}
 	help := "A security group must allow TCP port 22 from your address. The user name depends on the image."
+	if user == unknownUser {
+		help += " Replace " + unknownUser + " with it, such as admin, ubuntu or root."
+	}
 	if i.PublicIpAddress == nil && i.Ipv6Address == nil {
 		help = "The instance has no public address, so connect from within its VPC. " + help
 	} else if r.UserAddress().ViaHost {

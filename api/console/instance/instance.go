@@ -24,7 +24,7 @@ type Sources struct {
 	// Metrics evaluates queries in the instance's account.
 	Metrics func(ctx context.Context, id string, queries []series.Query, from, to time.Time) ([]series.Result, error)
 
-	// SSHUser returns the user of an image according to the catalog, or "".
+	// SSHUser returns the user of an image according to the catalog, or "" if that is unknown.
 	SSHUser func(ctx context.Context, imageID string) string
 
 	// FormerRoots returns the IDs of the root volumes that have been replaced.

@@ -55,4 +55,10 @@ func TestImageDecidesUserAndSeed(t *testing.T) {
 	s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error { return ec2.Images.Put(ctx, tx, image) }))
 	launch(s.Root.Query("ec2:CreateImage", "InstanceId", launch(image.ID, "ops", true), "Name", "al2023-mine",
 		"NoReboot", "true").OK().Field("imageId"), "ec2-user", true)
+
+	copied := s.Root.Query("ec2:CreateImage", "InstanceId", launch(image.ID, "ops", true), "Name", "mine",
+		"NoReboot", "true").OK().Field("imageId")
+	id := launch(copied, "ops", true)
+	s.Root.Query("ec2:DeregisterImage", "ImageId", image.ID).OK()
+	s.Login(s.Root).Get("/instances/"+id).Has(" LOGIN@", "Replace LOGIN")
 }

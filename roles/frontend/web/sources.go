@@ -48,15 +48,18 @@ func (w *Console) volumesHealthy(ctx context.Context) bool {
 // maxImageAncestors bounds the search for the image that another was made from.
 const maxImageAncestors = 20
 
-// sshUser returns the user of an image, or else that of the nearest image that it was made or copied from.
+// sshUser returns the user of an image, or else that of the nearest image that it was made or copied from. It
+// returns "" if one of those is gone.
 func (w *Console) sshUser(ctx context.Context, imageID string) (user string) {
 	err := w.DB.Read(ctx, func(rx store.Rx) error {
-		for id, n := imageID, 0; id != "" && user == "" && n <= maxImageAncestors; n++ {
-			m, _, err := ec2.Images.Find(ctx, rx, id)
-			if err != nil {
+		for id, n := imageID, 0; user == "" && n <= maxImageAncestors; n++ {
+			m, ok, err := ec2.Images.Find(ctx, rx, id)
+			if err != nil || !ok {
 				return err
 			}
-			id, user = m.SourceImageID, cmp.Or(m.SSHUser, catalog.GuessUser(m.Name))
+			if id, user = m.SourceImageID, cmp.Or(m.SSHUser, catalog.GuessUser(m.Name)); id == "" {
+				user = cmp.Or(user, "root")
+			}
 		}
 		return nil
 	})
