@@ -71,7 +71,8 @@ func TestWarningBeforeAPoolIsFull(t *testing.T) {
 	c.writeMiB(volume, instance, 0, 70)
 	leave(18)
 	const pool = "the volume pool of zone " + zone
-	warning := []string{pool + " is 8", "the account bob holds the most", "have bob delete data, or add space to the pool"}
+	warning := []string{pool + " is 8", "the account bob holds the most", "have bob delete data, or add space to the pool",
+		"the pool is " + c.head.dir}
 	c.wantParts(awaitPost(pool), warning...)
 	out, _ := c.try("status", "--all")
 	c.wantParts(out, warning...)

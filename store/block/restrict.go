@@ -18,6 +18,7 @@ type Usage struct {
 	FileSystem string           // see FileSystemID; "" for Ceph
 	Bytes      map[string]int64 // allocated, by the ID of a volume or base
 	Deficit    int64            `json:",omitempty"` // see Deficit
+	Location   string           `json:",omitempty"` // see Location.String
 }
 
 // InCeph reports whether the pool is.
@@ -26,9 +27,11 @@ func (u *Usage) InCeph() bool { return u.FileSystem == "" }
 // Usage measures all volumes, and the bases in a directory.
 func (p Pool) Usage(ctx context.Context) (Usage, error) {
 	if p.b.ceph != nil {
-		return cephUsage(ctx, p.b.Ceph)
+		u, err := cephUsage(ctx, p.b.Ceph)
+		u.Location = p.b.String()
+		return u, err
 	}
-	u := Usage{Bytes: map[string]int64{}}
+	u := Usage{Bytes: map[string]int64{}, Location: p.b.String()}
 	err := p.b.measure(ctx, func() (err error) {
 		for _, dir := range []string{p.b.Dir, p.b.basesDir()} {
 			entries, err := os.ReadDir(dir)

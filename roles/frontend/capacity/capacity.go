@@ -162,12 +162,11 @@ func (m *Monitor) countHolders(ctx context.Context, g *gauge) {
 		})
 	}
 	if err != nil { // the warning matters more than the name in it
-		slog.Debug("cannot count who holds the space", "kind", g.kind, "name", g.name, "err", err)
-		held = share.Holders{}
+		held, name = share.Holders{}, ""
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	g.held, g.account = held, name
+	g.held, g.account, g.countErr = held, name, err
 	g.countDue = begun.Add(max(minInterval, restFactor*clock.Since(m.clock, begun)))
 }
 

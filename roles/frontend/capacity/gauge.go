@@ -3,6 +3,7 @@ package capacity
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"eucad/api/admin"
@@ -53,6 +54,7 @@ type gauge struct {
 	severity admin.Severity
 	held     share.Holders
 	account  string    // the name of held.Largest
+	countErr error     // why held is empty
 	countDue time.Time // when held is out of date
 }
 
@@ -133,6 +135,12 @@ func (g *gauge) finding(now time.Time) admin.Finding {
 		what += ", and will be full in about " + admin.Roughly(left)
 	}
 	fix := g.fix
+	if at := g.held.Location; at != "" && !strings.Contains(g.title, at) { // the store lacks that of a zone's only pool
+		fix += "; the pool is " + at
+	}
+	if g.countErr != nil {
+		what += "; who holds the space is unknown (" + g.countErr.Error() + ")"
+	}
 	if g.account != "" {
 		what += fmt.Sprintf("; the account %s holds the most, %s", g.account, size.Text(g.held.LargestBytes))
 		fix = "have " + g.account + " delete data, or " + fix

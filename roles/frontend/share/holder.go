@@ -14,6 +14,8 @@ type Holders struct {
 
 	Reclaimable int64 // bytes that the Recycle Bin deletes by itself when space is short
 	SharesState bool  // the pool is in the state directory's file system, all of which is counted
+
+	Location string // of the pool
 }
 
 // HoldersOfPool measures every volume of a pool.
@@ -33,7 +35,7 @@ func (g *Guard) HoldersOfPool(ctx context.Context, name, pool string) (h Holders
 	}
 	p, err := g.countPool(ctx, z, s, &usage)
 	h = largestOf(p.held)
-	h.SharesState = p.local
+	h.SharesState, h.Location = p.local, usage.Location
 	for _, v := range p.volumes {
 		if v.Recycled.InSafetyNet() {
 			h.Reclaimable += usage.Bytes[v.ID]
