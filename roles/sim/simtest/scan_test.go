@@ -3,6 +3,7 @@ package simtest
 import (
 	"context"
 	"maps"
+	"net/http/httptest"
 	"net/netip"
 	"runtime"
 	"strings"
@@ -60,6 +61,11 @@ func TestHotPathsScanNoTable(t *testing.T) {
 		for _, action := range []string{"DescribeInstances", "DescribeInstanceStatus", "RebootInstances", "StopInstances",
 			"StartInstances", "TerminateInstances"} {
 			call(action, "InstanceId.1", id)
+		}
+		status := httptest.NewRecorder() // it also starts the hosts' checks
+		c.FrontEnd().Admin().ServeHTTP(status, httptest.NewRequest("GET", "/status", nil))
+		if !strings.Contains(status.Body.String(), `"hosts_checked"`) {
+			t.Errorf("status: %s", status.Body)
 		}
 
 		counts, err := db.StatementCounts(ctx)

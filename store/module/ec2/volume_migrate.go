@@ -12,12 +12,12 @@ import (
 // lease on the server; the node's file is still the volume. CommitMigration switches to the copy. FinishMigration
 // records that the node has deleted its file. An instance that starts meanwhile waits; see Instance.AwaitsVolumes.
 
+var volumesToMigrate = Volumes.Where(`node <> '' AND type <> '` + cloud.InstanceStore + `'`)
+
 // VolumesToMigrate returns the volumes of all accounts that have a file on a node and belong on a volume server.
 func VolumesToMigrate(ctx context.Context, rx store.Rx) ([]cloud.Volume, error) {
-	all, err := Volumes.All(ctx, rx)
-	return slices.DeleteFunc(all, func(v cloud.Volume) bool {
-		return v.Node == "" || v.Type == cloud.InstanceStore || v.State == cloud.VolumeDeleting
-	}), err
+	all, err := Volumes.Query(ctx, rx, volumesToMigrate)
+	return slices.DeleteFunc(all, func(v cloud.Volume) bool { return v.State == cloud.VolumeDeleting }), err
 }
 
 // A Migration identifies one attempt to copy a volume.
