@@ -2,6 +2,7 @@ package capacity
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -138,7 +139,7 @@ func (g *gauge) finding(now time.Time) admin.Finding {
 	if at := g.held.Location; at != "" && !strings.Contains(g.title, at) { // the store lacks that of a zone's only pool
 		fix += "; the pool is " + at
 	}
-	if g.countErr != nil {
+	if g.countErr != nil && !errors.Is(g.countErr, errors.ErrUnsupported) { // simulated volumes have no data
 		what += "; who holds the space is unknown (" + g.countErr.Error() + ")"
 	}
 	if g.account != "" {
