@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -151,29 +152,34 @@ func TestDatabaseOutageIsReported(t *testing.T) {
 }
 
 // BenchmarkStatus compares the CPU time of eucad status in a simulator that has 100,000 instances with that in one that
-// has 1,000. It counts the command and the whole simulator, less what that uses in the same time when it is idle.
+// has 1,000. It counts the command and the whole simulator, with the round of checks that the command starts when the
+// last one is old. Medians leave out the simulator's periodic work.
 func BenchmarkStatus(b *testing.B) {
-	var command, front [2]time.Duration
+	var total, front [2][]time.Duration
 	sims := [2]*simulator{newSimulator(b, ""), newSimulator(b, "")}
 	for i, instances := range []int{1000, 100_000} {
 		sims[i].fill(instances)
-		_, _ = sims[i].try("status") // it starts the hosts' checks; the exit status says that there is no backup
 	}
 	for b.Loop() {
 		for i, s := range sims {
-			cmd := exec.Command(s.binary, "--dir", s.front.dir, "status")
-			start, before := time.Now(), s.cpuTime()
+			cmd, before := exec.Command(s.binary, "--dir", s.front.dir, "status"), s.cpuTime()
+			var round admin.Checkup
+			client := admin.NewClient(s.front.dir)
+			s.must(client.Call(b.Context(), "POST", "/cloud/checkup", &round))
+			for ; round.Running; time.Sleep(10 * time.Millisecond) {
+				s.must(client.Call(b.Context(), "GET", "/cloud/checkup", &round))
+			}
 			if out, _ := cmd.Output(); !strings.Contains(string(out), "000 running") {
 				b.Fatalf("eucad status:\n%s", out)
 			}
-			after := s.cpuTime()
-			time.Sleep(time.Since(start))
-			front[i] += after - before - (s.cpuTime() - after)
-			command[i] += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+			used := s.cpuTime() - before
+			front[i] = append(front[i], used)
+			total[i] = append(total[i], used+cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
 		}
 	}
+	median := func(all []time.Duration) float64 { return slices.Sorted(slices.Values(all))[len(all)/2].Seconds() }
 	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(float64((command[1]+front[1]).Microseconds())/1000/float64(b.N), "ms-cpu")
-	b.ReportMetric(float64(command[1]+front[1])/float64(command[0]+front[0]), "x-small")
-	b.ReportMetric(float64(front[1])/float64(front[0]), "front-x-small")
+	b.ReportMetric(1000*median(total[1]), "ms-cpu")
+	b.ReportMetric(median(total[1])/median(total[0]), "x-small")
+	b.ReportMetric(median(front[1])/median(front[0]), "front-x-small")
 }
