@@ -4,6 +4,7 @@ package main
 import (
 	"context"
 	"embed"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -32,6 +33,9 @@ func main() {
 	defer stop()
 	program := hostcmd.Add(command.Program{Run: roles.Run, Simulate: roles.Simulate, Umask: umask, Manual: manual})
 	if err := command.Run(ctx, os.Args, os.Stdout, program); err != nil {
+		if status, ok := errors.AsType[command.ExitStatus](err); ok {
+			os.Exit(int(status))
+		}
 		fmt.Fprintln(os.Stderr, "eucad:", inert.Text(err.Error(), "\n\t")) // errors may quote tenants' text
 		os.Exit(1)
 	}

@@ -69,7 +69,7 @@ func Run(ctx context.Context, args []string, out io.Writer, p Program) error {
 }
 
 func runApp(ctx context.Context, app *cli.Command, args []string) error {
-	app.Before, app.ExitErrHandler = useServiceProxy, exitWithStatus
+	app.Before, app.ExitErrHandler = useServiceProxy, leaveExitToCaller
 	args = fromPreviousInstaller(args)
 	err := checkOptions(app, args)
 	if err == nil {

@@ -104,23 +104,20 @@ func simulate(ctx context.Context, c *cli.Command, p Program) error {
 		return nil
 	})
 	if err == nil && status != 0 {
-		return exitStatus(status)
+		return ExitStatus(status)
 	}
 	return err
 }
 
-// An exitStatus ends eucad without a message. It is that of eucad status, or of the program that eucad sim has run.
-type exitStatus int
+// An ExitStatus ends eucad without a message. It is that of eucad status, or of the program that eucad sim has run.
+type ExitStatus int
 
-func (s exitStatus) Error() string { return fmt.Sprint("exit status ", int(s)) }
+// Error implements error.
+func (s ExitStatus) Error() string { return fmt.Sprint("exit status ", int(s)) }
 
-// exitWithStatus replaces the cli package's handler, which would also exit with the status of ssh or any other program
+// leaveExitToCaller replaces the cli package's handler, which would exit with the status of ssh or any other program
 // in an error's chain.
-func exitWithStatus(_ context.Context, _ *cli.Command, err error) {
-	if status, ok := errors.AsType[exitStatus](err); ok {
-		os.Exit(int(status))
-	}
-}
+func leaveExitToCaller(context.Context, *cli.Command, error) {}
 
 // printSimBanner prints only comments and commands, so that all of it can be pasted into a shell.
 func printSimBanner(c *cli.Command, info devserver.Info, link string, temporary bool) {

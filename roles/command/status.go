@@ -20,7 +20,7 @@ const (
 )
 
 // statusCodes are those of Nagios plugins, which most monitoring systems can run.
-var statusCodes = map[admin.Severity]exitStatus{admin.Warning: 1, admin.Critical: 2, admin.Unknown: 3}
+var statusCodes = map[admin.Severity]ExitStatus{admin.Warning: 1, admin.Critical: 2, admin.Unknown: 3}
 
 func statusCommand() *cli.Command {
 	return &cli.Command{

@@ -95,6 +95,9 @@ func (w *commandWalk) run(line string, mayWrite bool) (int, error) {
 	args := append([]string{"eucad", "--dir", filepath.Dir(w.StoreFile())},
 		strings.Fields(fmt.Sprint(w.expand(w.set, line)))...)
 	err := command.Run(ctx, args, &out, command.Program{SimulatorOnly: true})
+	if _, ok := errors.AsType[command.ExitStatus](err); ok { // eucad status has findings
+		err = nil
+	}
 	if wrote {
 		err = errWrites
 	}
