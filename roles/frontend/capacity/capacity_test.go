@@ -41,6 +41,19 @@ func TestForecast(t *testing.T) {
 	}
 }
 
+func TestFewSamplesForecastOnlyTheNearFuture(t *testing.T) {
+	for _, tt := range []struct {
+		minutes int
+		free    int64
+		want    bool
+	}{{5, 400, true}, {5, 600, false}, {600, 100_000, true}} {
+		samples, now := sampled(tt.minutes, func(m int) int64 { return int64(m) })
+		if left, ok := samples.timeLeft(tt.free, now); ok != tt.want {
+			t.Errorf("%+v: %s are left", tt, left)
+		}
+	}
+}
+
 func TestLevelsDoNotFlap(t *testing.T) {
 	g := gauge{source: source{title: "a pool"}, size: 100, severity: admin.OK}
 	for i, step := range []struct {

@@ -15,6 +15,9 @@ const (
 	steadySpan  = 30 * time.Minute // of samples, before their trend can cause a warning
 
 	horizon = 365 * 24 * time.Hour // beyond which a forecast means nothing
+
+	// reach is how many times their span a few samples can forecast. A new cloud, or an import, does not keep its pace.
+	reach = 100
 )
 
 type sample struct {
@@ -55,23 +58,39 @@ func (t trend) rate() float64 {
 	return (n*sumXY - sumX*sumY) / (n*sumXX - sumX*sumX)
 }
 
-// timeLeft returns when free will be used up at the fastest of the windows' rates.
-func (t trend) timeLeft(free int64, now time.Time) (_ time.Duration, ok bool) {
-	return timeToUse(free, max(t.rate(), t.within(shortWindow, now).rate(), t.within(burstWindow, now).rate()))
+// timeLeft returns the earliest of the windows' forecasts of when free will be used up.
+func (t trend) timeLeft(free int64, now time.Time) (left time.Duration, ok bool) {
+	for _, window := range []trend{t, t.within(shortWindow, now), t.within(burstWindow, now)} {
+		if one, has := window.timeToUse(free); has && (!ok || one < left) {
+			left, ok = one, true
+		}
+	}
+	return left, ok
 }
 
-func (t trend) isSteady() bool { return len(t) > 0 && t[len(t)-1].at.Sub(t[0].at) >= steadySpan }
+func (t trend) span() time.Duration {
+	if len(t) == 0 {
+		return 0
+	}
+	return t[len(t)-1].at.Sub(t[0].at)
+}
+
+func (t trend) isSteady() bool { return t.span() >= steadySpan }
 
 // steadyTimeLeft is timeLeft for the long window alone.
 func (t trend) steadyTimeLeft(free int64) (_ time.Duration, ok bool) {
 	if !t.isSteady() {
 		return 0, false
 	}
-	return timeToUse(free, t.rate())
+	return t.timeToUse(free)
 }
 
-func timeToUse(free int64, rate float64) (_ time.Duration, ok bool) {
-	if free <= 0 || rate <= 0 || float64(free)/rate > horizon.Seconds() {
+func (t trend) timeToUse(free int64) (_ time.Duration, ok bool) {
+	rate, limit := t.rate(), horizon
+	if t.span() < longWindow/2 {
+		limit = reach * t.span()
+	}
+	if free <= 0 || rate <= 0 || float64(free)/rate > limit.Seconds() {
 		return 0, false
 	}
 	return time.Duration(float64(free) / rate * float64(time.Second)), true
