@@ -84,4 +84,6 @@ const findings = `(buttons => {
 		.map(v => v.id + ": " + v.nodes[0].html + ": " + v.nodes[0].failureSummary),
 	...document.querySelector("hostile") ? ["a tenant's text has become markup"] : [],
 	...document.documentElement.scrollWidth > innerWidth ? ["the page is wider than the window"] : [],
+	...[...document.querySelectorAll(".scroll")].filter(e => innerWidth >= 1280 && e.scrollWidth > e.clientWidth)
+		.map(e => "a table scrolls sideways by " + (e.scrollWidth - e.clientWidth) + " pixels"),
 ])`

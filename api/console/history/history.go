@@ -75,7 +75,7 @@ func list(r *page.Request) (*ui.Page, error) {
 		p.Body = append(p.Body, ui.Failed(err))
 		return p, nil
 	}
-	t := ui.Table{Label: "Events, newest first", Columns: []string{"Time", "Event", "Resource", "User", "From", "Result"},
+	t := ui.Table{Label: "Events, newest first", Columns: []string{"Time", "Event", "Resource", "User", "Result"},
 		Empty: ui.Empty{Text: "No events match."}}
 	for i := range out.Events {
 		e := &out.Events[i]
@@ -84,7 +84,7 @@ func list(r *page.Request) (*ui.Page, error) {
 			return nil, err
 		}
 		t.Add("", exactTime(record.Time), ui.Link(cmp.Or(record.Name, "Unknown"), home.URL+"/"+record.ID),
-			mainResource(e, value), user(e, record), ui.Mono(record.From), Result(record))
+			mainResource(e, value), user(e, record), Result(record))
 	}
 	if out.NextToken != nil {
 		t.Empty.Text = "No events match so far. Older ones have not been searched."

@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -25,6 +26,14 @@ type Value struct {
 	Meter   bool // a bar that is filled to the fraction Order
 	Items   []Value
 	Actions []Action
+}
+
+// maxShort is the length of the longest text that does not wrap in a table.
+const maxShort = 36
+
+// IsLong reports whether any of v's lines is long enough to wrap in a table.
+func (v Value) IsLong() bool {
+	return len(v.Text) > maxShort || len(v.Note) > maxShort || slices.ContainsFunc(v.Items, Value.IsLong)
 }
 
 // A Tone says how good a state is. The text must say so too, because not everybody sees colours.
