@@ -32,6 +32,8 @@ func TestReadmePictures(t *testing.T) {
 	save("instances.png", desktop)
 	s.login("")
 	s.Open("/operator")
+	Eval[string](s.Browser, `(main => main.innerHTML = main.innerHTML.replaceAll(/\/[^ <]*TestReadmePictures\d+\/\d+/g,
+		"/var/lib/eucad"))(document.querySelector("main"))`) // in place of the test's temporary directory
 	save("operator.png", dark)
 
 	s.login(s.Root.Account)
