@@ -65,8 +65,9 @@ func allocation(do func()) int {
 	return int(after.TotalAlloc - before.TotalAlloc)
 }
 
-// growth describes how a probe's cost exceeds its limit in the large cloud, or returns "".
-func growth(small, large cost, accepted exceptions) string {
+// growth describes how a probe's cost exceeds its limit in the large cloud, or returns "". An exception can name a
+// statement, or "PROBE: STATEMENT".
+func growth(name string, small, large cost, accepted exceptions) string {
 	if small.steps == nil || small.code != large.code {
 		return "" // the two clouds did different things
 	}
@@ -74,7 +75,7 @@ func growth(small, large cost, accepted exceptions) string {
 	var findings []string
 	for _, query := range slices.Sorted(maps.Keys(large.steps)) {
 		was, is, text := small.steps[query], large.steps[query], strings.Join(strings.Fields(query), " ")
-		if float64(is) > limit*float64(was)+spareSteps && !accepted.has(text) {
+		if float64(is) > limit*float64(was)+spareSteps && !accepted.has(text) && !accepted.has(name+": "+text) {
 			findings = append(findings, fmt.Sprintf("%d to %d steps: %s", was, is, text))
 		}
 	}

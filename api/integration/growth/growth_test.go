@@ -74,7 +74,7 @@ func TestGrowth(t *testing.T) {
 			walked++
 			grown(tables, small, large)
 			for _, name := range slices.Sorted(maps.Keys(large.costs)) {
-				finding := growth(small.costs[name], large.costs[name], exceptions)
+				finding := growth(name, small.costs[name], large.costs[name], exceptions)
 				if finding != "" && !exceptions.has(name) {
 					t.Errorf("%s: %s", name, finding)
 				}
@@ -84,7 +84,7 @@ func TestGrowth(t *testing.T) {
 					t.Errorf("%s: add what it needs to testdata/seed", gap)
 				}
 			}
-			if *only == "" && !shape.manyAccounts && growth(small.withoutIndex, large.withoutIndex, exceptions) == "" {
+			if *only == "" && !shape.manyAccounts && growth("", small.withoutIndex, large.withoutIndex, exceptions) == "" {
 				t.Error("the walk does not notice that an index is missing")
 			}
 			t.Logf("%d probes, of which %d succeeded", len(large.costs), large.successes())
