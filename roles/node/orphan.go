@@ -7,7 +7,7 @@ import (
 )
 
 // Orphans returns the machines of ours on this host that the plan does not
-// know. They are left alone.
+// know. They are left alone. Before its first plan, a host cannot tell, and has none.
 func (a *Agent) Orphans(ctx context.Context) ([]string, error) {
 	if a.opt.Driver == nil {
 		return nil, nil
@@ -18,6 +18,9 @@ func (a *Agent) Orphans(ctx context.Context) ([]string, error) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if a.told == 0 {
+		return nil, nil
+	}
 	var out []string
 	for _, s := range all {
 		if m := a.machines[s.ID]; m == nil || m.kept {
