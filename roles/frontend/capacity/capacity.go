@@ -5,7 +5,6 @@
 package capacity
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"eucad/api/admin"
 	"eucad/roles/frontend/share"
 	"eucad/roles/loop"
-	"eucad/store"
 	"eucad/store/base/clock"
 )
 
@@ -133,11 +131,17 @@ func (m *Monitor) update(ctx context.Context, g *gauge) {
 	g.due = now.Add(g.interval(now.Sub(begun)))
 	severity := g.judge()
 	tight := severity != admin.OK || g.held.Reclaimable > 0
+	warns := severity != admin.OK && g.severity == admin.OK
 	count := err == nil && g.holders != nil && tight && (severity != g.severity || !now.Before(g.countDue))
 	m.mu.Unlock()
 
 	if count { // before the finding appears, because a notification is not repeated
 		m.countHolders(ctx, g)
+	}
+	if warns && g.kind == admin.KindState { // the finding of a pool on this disk takes the place of its own
+		waiting, cancel := m.clock.WithTimeout(ctx, minInterval)
+		defer cancel()
+		m.measure(waiting, func(g *gauge) bool { return g.kind == admin.KindPool })
 	}
 
 	m.mu.Lock()
@@ -154,15 +158,10 @@ func (m *Monitor) countHolders(ctx context.Context, g *gauge) {
 	begun := m.clock.Now()
 	held, err := g.holders(ctx)
 	var name string
-	if err == nil && held.Largest != "" {
-		err = m.opt.DB.Read(ctx, func(rx store.Rx) error {
-			a, _, err := store.Accounts.Find(ctx, rx, held.Largest)
-			name = cmp.Or(a.Name, held.Largest)
-			return err
-		})
-	}
 	if err != nil { // the warning matters more than the name in it
-		held, name = share.Holders{}, ""
+		held = share.Holders{}
+	} else if held.Largest != "" {
+		name = m.opt.Shares.NameOf(ctx, held.Largest)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -175,7 +174,12 @@ func (m *Monitor) Refresh(ctx context.Context) {
 	listing, cancel := context.WithTimeout(ctx, listTimeout)
 	m.followSources(listing)
 	cancel()
-	for _, done := range m.start(func(g *gauge) bool { return g.measured.IsZero() || g.err != nil || !g.isCostly() }) {
+	m.measure(ctx, func(g *gauge) bool { return g.measured.IsZero() || g.err != nil || !g.isCostly() })
+}
+
+// measure measures the wanted gauges, and waits for that until ctx ends.
+func (m *Monitor) measure(ctx context.Context, wanted func(*gauge) bool) {
+	for _, done := range m.start(wanted) {
 		select {
 		case <-done:
 		case <-ctx.Done():

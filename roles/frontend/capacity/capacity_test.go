@@ -29,6 +29,8 @@ func TestForecast(t *testing.T) {
 		{"steady", func(m int) int64 { return int64(10 * m) }, 100 * time.Minute},
 		{"one import", func(m int) int64 { return int64(5000 * (m / 599)) }, 0},
 		{"a guest begins to fill it", func(m int) int64 { return int64(100 * max(0, m-594)) }, 10 * time.Minute},
+		{"one import beside a slow growth", func(m int) int64 { return int64(m + 5000*(m/599)) }, 1000 * time.Minute},
+		{"growth that has ended lately", func(m int) int64 { return int64(10 * min(m, 500)) }, 0},
 		{"growth that has ended", func(m int) int64 { return int64(10 * min(m, 200)) }, 0},
 	} {
 		samples, now := sampled(600, tt.used)

@@ -43,19 +43,17 @@ func (t trend) within(window time.Duration, now time.Time) trend {
 	return t[first:]
 }
 
-// rate returns the growth in a second, by least squares. It is 0 unless the use has grown in both halves of t, because
-// one step, such as an import, is no trend.
+// rate returns the growth in a second. It is the lowest of those in the two halves of t and in its last quarter, because
+// neither one step, such as an import, nor a growth that has ended is a trend.
 func (t trend) rate() float64 {
-	if len(t) < 3 || t[0].used >= t[len(t)/2].used || t[len(t)/2].used >= t[len(t)-1].used {
+	if len(t) < 3 {
 		return 0
 	}
-	var sumX, sumY, sumXX, sumXY float64
-	for _, s := range t {
-		x, y := s.at.Sub(t[0].at).Seconds(), float64(s.used-t[0].used)
-		sumX, sumY, sumXX, sumXY = sumX+x, sumY+y, sumXX+x*x, sumXY+x*y
+	between := func(from, to int) float64 {
+		return float64(t[to].used-t[from].used) / t[to].at.Sub(t[from].at).Seconds()
 	}
-	n := float64(len(t))
-	return (n*sumXY - sumX*sumY) / (n*sumXX - sumX*sumX)
+	last := len(t) - 1
+	return min(between(0, last/2), between(last/2, last), between(last*3/4, last))
 }
 
 // timeLeft returns the earliest of the windows' forecasts of when free will be used up.

@@ -11,6 +11,7 @@
 package share
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -100,8 +101,18 @@ func (s space) overShare(l cloud.Limits, held int64) bool {
 }
 
 // problem describes an account that is over its share to the operator.
-func (s space) problem(held int64, effect string) error {
-	return fmt.Errorf("it holds %d of %d MiB and the disk is nearly full, so %s", held>>20, s.total>>20, effect)
+func (s space) problem(account string, held int64, effect string) error {
+	return fmt.Errorf("%s holds %d of %d MiB and the disk is nearly full, so %s", account, held>>20, s.total>>20, effect)
+}
+
+// NameOf returns the name of an account, or its ID if that cannot be read.
+func (g *Guard) NameOf(ctx context.Context, id string) (name string) {
+	_ = g.db.Read(ctx, func(rx store.Rx) error { // a finding matters more than the name in it
+		a, _, err := store.Accounts.Find(ctx, rx, id)
+		name = a.Name
+		return err
+	})
+	return cmp.Or(name, id)
 }
 
 const fix = "have it delete data, add disk space, or exempt it with eucad account limit ACCOUNT " +

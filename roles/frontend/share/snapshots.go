@@ -122,7 +122,8 @@ func (g *Guard) stateProblem(ctx context.Context, account string, unrecorded int
 	if err != nil || !s.overShare(limits, held[account]+unrecorded) {
 		return nil, err
 	}
-	return s.problem(held[account]+unrecorded, "its new snapshot data and imports are refused"), nil
+	return s.problem(g.NameOf(ctx, account), held[account]+unrecorded,
+		"its new snapshot data and imports are refused"), nil
 }
 
 // reviewRefusals clears the reports of accounts that would no longer be refused.

@@ -183,8 +183,9 @@ func (g *Guard) decide(ctx context.Context, z *zone, s space, usage *block.Usage
 		return s.overShare(p.limits[account], p.held[account])
 	}), map[string]error{}
 	for _, v := range p.volumes {
-		if r.IDs[v.ID] && s.nearlyFull() {
-			problems[v.AccountID] = s.problem(p.held[v.AccountID], "its writes that need more space are paused")
+		if r.IDs[v.ID] && s.nearlyFull() && problems[v.AccountID] == nil {
+			problems[v.AccountID] = s.problem(g.NameOf(ctx, v.AccountID), p.held[v.AccountID],
+				"its writes that need more space are paused")
 		}
 	}
 	g.db.Troubles().Among(z.trouble(), problems, fix)
