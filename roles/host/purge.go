@@ -35,7 +35,7 @@ func Purge(ctx context.Context, c config.Config) error {
 	}
 	if spareKey != "" {
 		slog.Warn("the key of the cloud's backups stays on this host; delete it once you have another copy, or need none",
-			"file", spareKey)
+			"directory", filepath.Dir(spareKey))
 	}
 	claim, err := claimHost(claimFile)
 	if err != nil {
