@@ -11,6 +11,7 @@ import (
 	"eucad/net/outbound"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/module/deletion"
 	"eucad/store/module/ec2"
 )
 
@@ -22,26 +23,27 @@ const (
 	keyTrouble = "trouble "
 )
 
-const namedAccounts = 3 // in one finding
+const (
+	namedAccounts = 3               // in one finding
+	slowStart     = 5 * time.Minute // the default target of the service levels
+)
 
 // memoryFindings returns those that the front end has without asking the store or a host.
 func (s *Server) memoryFindings() []Finding {
 	found := s.Capacities.Findings()
 	for _, f := range s.FrontEnds.List() {
-		switch f.State() {
-		case "down":
-			found = append(found, hostFinding(f.Name, "the front end is down"))
-		case "failed":
-			found = append(found, NewFinding(Critical, "front end "+f.Name, "the front end "+f.Name+" cannot lead: "+f.Problem,
-				"run eucad doctor on it"))
-		}
+		found = append(found, f.Findings()...)
 	}
 	return found
 }
 
 func (s *Server) troubleFindings() (found []Finding) {
 	for _, t := range append(s.DB.Troubles().All(), outbound.Troubles()...) {
-		found = append(found, TroubleFinding(t))
+		f := TroubleFinding(t)
+		if t.What == deletion.TroubleName { // it follows each restore for days, and harms nobody
+			f = NewFinding(Warning, f.Key, f.What, f.Fix)
+		}
+		found = append(found, f)
 	}
 	return found
 }
@@ -50,7 +52,7 @@ func hostFinding(host, what string) Finding {
 	return Finding{Host: host, Key: KeyHost, What: what, Fix: "check that the host is up, and run eucad doctor on it"}
 }
 
-// storeFindings returns the lost nodes, the volume servers that are down, and the stalled volumes.
+// storeFindings returns the lost nodes, the volume servers that are down, the slow starts and the stalled volumes.
 func (s *Server) storeFindings(ctx context.Context) (found []Finding, _ error) {
 	err := s.DB.Read(ctx, func(rx store.Rx) error {
 		nodes, err := ec2.Nodes.All(ctx, rx)
@@ -66,7 +68,11 @@ func (s *Server) storeFindings(ctx context.Context) (found []Finding, _ error) {
 		if err != nil {
 			return err
 		}
-		found = append(found, outageFindings(outages, s.Clusters())...)
+		slow, err := slowStartFindings(ctx, rx, s.DB.Now())
+		if err != nil {
+			return err
+		}
+		found = slices.Concat(found, outageFindings(outages, s.Clusters()), slow)
 		stalled, err := ec2.VolumesStalled(ctx, rx)
 		// A missing volume has a finding of its own.
 		stalled = slices.DeleteFunc(stalled, func(v cloud.Volume) bool { return v.Stalled.IsZero() })
@@ -89,6 +95,26 @@ func outageFindings(outages ec2.Outages, zones []string) (found []Finding) {
 		}
 	}
 	return found
+}
+
+// slowStartFindings returns a warning about the instance that has been pending for longest, if that is too long.
+func slowStartFindings(ctx context.Context, rx store.Rx, now time.Time) ([]Finding, error) {
+	slow, err := ec2.InstancesMoving(ctx, rx)
+	slow = slices.DeleteFunc(slow, func(i cloud.Instance) bool {
+		return i.State != cloud.Pending || now.Sub(i.Since) < slowStart
+	})
+	if err != nil || len(slow) == 0 {
+		return nil, err
+	}
+	oldest := slices.MinFunc(slow, func(a, b cloud.Instance) int { return a.Since.Compare(b.Since) })
+	what := fmt.Sprintf("%s has been pending for %s", oldest.ID, Roughly(now.Sub(oldest.Since)))
+	if oldest.Node != "" {
+		what += " on " + oldest.Node
+	}
+	if more := len(slow) - 1; more > 0 {
+		what += ", and " + Plural(more, "more instance") + " for over " + Roughly(slowStart)
+	}
+	return []Finding{NewFinding(Warning, "slow starts", what, "see what it waits for with eucad explain "+oldest.ID)}, nil
 }
 
 func stallFinding(volumes int, accounts []string) Finding {

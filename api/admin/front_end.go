@@ -32,6 +32,19 @@ type FrontEnd struct {
 // CanTakeOver reports whether f is a standby that is ready to lead.
 func (f FrontEnd) CanTakeOver() bool { return !f.Leader && f.Alive && f.Problem == "" }
 
+// Findings returns what is wrong with f, if anything.
+func (f FrontEnd) Findings() []Finding {
+	switch f.State() {
+	case "down":
+		return []Finding{{Host: f.Name, Key: KeyHost, What: "the front end is down, or cannot reach the database",
+			Fix: "start eucad on it, or run: eucad frontend remove " + f.Name}}
+	case "failed":
+		return []Finding{NewFinding(Critical, "front end "+f.Name, "the front end "+f.Name+" cannot lead: "+f.Problem,
+			"run eucad doctor on it")}
+	}
+	return nil
+}
+
 // State returns "leader", "standby", "down", or "failed" for a standby with a Problem.
 func (f FrontEnd) State() string {
 	switch {

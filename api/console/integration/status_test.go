@@ -3,6 +3,7 @@ package integration
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -116,4 +117,18 @@ func TestMissingAndRecreatedVolumesAreShown(t *testing.T) {
 	b.Get("/instances").Lacks("impaired")
 	b.Get("/volumes").Has("in-use, warning")
 	b.Get("/volumes/" + id).Has("It was recreated")
+}
+
+func TestSlowStartIsAFinding(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := consoletest.New(t)
+		image := s.Equip()
+		s.Host("node").Driver.FailStarts(1000, errors.New("no working KVM"))
+		id := s.Root.Query("ec2:RunInstances", "ImageId", image, "InstanceType", "t2.nano", "MinCount", "1",
+			"MaxCount", "1").OK().Field("instanceId")
+		time.Sleep(4 * time.Minute)
+		s.Operator().Get("/operator").Lacks("has been pending")
+		time.Sleep(2 * time.Minute)
+		s.Operator().Get("/operator").Has(id+" has been pending for 6 minutes on node", "eucad explain "+id)
+	})
 }

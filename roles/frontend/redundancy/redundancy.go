@@ -58,15 +58,7 @@ func single(what, fix string) admin.Finding {
 
 func (c Cloud) frontEnds() (found []admin.Finding) {
 	for _, f := range c.FrontEnds {
-		switch {
-		case f.Leader, f.CanTakeOver():
-		case !f.Alive:
-			found = append(found, admin.Finding{What: "the front end " + f.Name + " is down, or cannot reach the database",
-				Fix: "start eucad on it, or run: eucad frontend remove " + f.Name})
-		default:
-			found = append(found, admin.Finding{What: "the front end " + f.Name + " cannot lead: " + f.Problem,
-				Fix: "run eucad doctor on it"})
-		}
+		found = append(found, f.Findings()...)
 	}
 	switch {
 	case c.Database == nil:

@@ -38,7 +38,7 @@ func TestEachWeaknessIsFound(t *testing.T) {
 		{"no single point of failure", false, func(C) {}},
 		{"SQLite", false, func(c C) { c.Database = nil }},
 		{"no standby front end", false, func(c C) { c.FrontEnds = c.FrontEnds[:1] }},
-		{"front end 2 is down", true, func(c C) { c.FrontEnds[1].Alive = false }},
+		{"front end is down", true, func(c C) { c.FrontEnds[1].Alive = false }},
 		{"2 cannot lead: wrong key", true, func(c C) { c.FrontEnds[1].Problem = "wrong key" }},
 		{"names only the front end 3", false, func(c C) { c.Endpoint = "https://10.0.0.3:8773/" }},
 		{"no synchronous standby", true, func(c C) { c.Database.Synchronous = false }},

@@ -20,7 +20,8 @@ const (
 	// clock that was set forward meanwhile.
 	maxDowntime = 24 * time.Hour
 
-	troubleName = "automatic deletions"
+	// TroubleName is that of the trouble while deletions are paused.
+	TroubleName = "automatic deletions"
 )
 
 // A Watcher detects jumps of the clock, counts pauses down and reports them to eucad doctor.
@@ -57,7 +58,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 // checkOrReport tolerates a failure, such as a full disk: without new checkpoints the gate closes by itself.
 func (w *Watcher) checkOrReport(ctx context.Context) {
 	if _, err := w.Check(ctx); err != nil && ctx.Err() == nil {
-		w.db.Troubles().Set(troubleName, fmt.Errorf("they pause within an hour unless the time can be recorded: %w", err),
+		w.db.Troubles().Set(TroubleName, fmt.Errorf("they pause within an hour unless the time can be recorded: %w", err),
 			"make the database writable")
 	}
 }
@@ -128,9 +129,9 @@ func (w *Watcher) update(ctx context.Context, change func(store.Tx, *State) erro
 		return s, err
 	}
 	if w.state, w.saved = s, now; s.Paused() {
-		w.db.Troubles().Set(troubleName, errors.New(s.String()), s.Fix())
+		w.db.Troubles().Set(TroubleName, errors.New(s.String()), s.Fix())
 	} else {
-		w.db.Troubles().Clear(troubleName)
+		w.db.Troubles().Clear(TroubleName)
 	}
 	return s, nil
 }
