@@ -307,6 +307,12 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message }
 
+// ErrUnavailable matches an Error that says that the cloud cannot serve a call now, such as during a takeover.
+var ErrUnavailable = errors.New("the cloud is unavailable")
+
+// Is implements the interface of errors.Is.
+func (e *Error) Is(target error) bool { return target == ErrUnavailable && e.Code == cloud.Unavailable }
+
 func errorOf(err error) *Error {
 	if f, ok := errors.AsType[*cloud.Fault](err); ok {
 		return &Error{f.Code, f.Msg}

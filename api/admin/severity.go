@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"eucad/store/base/lazy"
 )
@@ -69,6 +70,9 @@ func (f Finding) Text() string {
 	}
 	return f.Host + ": " + f.What
 }
+
+// OneLine joins the lines of a text, such as those of an error with several causes.
+var OneLine = strings.NewReplacer(":\n\t", ": ", "\n\t", "; ", "\n", "; ").Replace
 
 // sortFindings puts the worst first. Among equals, those about storage and hosts come before single items.
 func sortFindings(all []Finding) {

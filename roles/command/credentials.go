@@ -41,9 +41,9 @@ func credentialsCommand() *cli.Command {
 func credentials(ctx context.Context, c *cli.Command) error {
 	var cr admin.Credentials
 	path := "/accounts/" + url.PathEscape(c.String("account")) + "/credentials"
-	err := retryWhile(ctx, admin.ErrNotRunning, c.Duration("wait"), func() error {
+	err := retryWhile(ctx, c.Duration("wait"), func() error {
 		return admin.NewClient(dir(c)).Call(ctx, "GET", path, &cr)
-	})
+	}, admin.ErrNotRunning, admin.ErrUnavailable)
 	if err != nil {
 		return err
 	}

@@ -104,10 +104,10 @@ func callSim(ctx context.Context, c *cli.Command, method, path string, out any) 
 	}
 	r.SetBasicAuth(devserver.Key, devserver.Key)
 	var res *http.Response
-	if err := retryWhile(ctx, syscall.ECONNREFUSED, c.Duration("wait"), func() (err error) {
+	if err := retryWhile(ctx, c.Duration("wait"), func() (err error) {
 		res, err = (&http.Client{Timeout: 2 * time.Minute}).Do(r)
 		return err
-	}); err != nil {
+	}, syscall.ECONNREFUSED); err != nil {
 		return fmt.Errorf("%w; start the simulator with eucad sim, or set --endpoint", err)
 	}
 	defer res.Body.Close()

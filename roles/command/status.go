@@ -62,6 +62,9 @@ func readStatus(ctx context.Context, client *admin.Client) (s admin.CloudStatus)
 	asking, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	err := client.Call(asking, "GET", "/status", &s)
+	if errors.Is(err, admin.ErrUnavailable) { // the leader may have died during the call; the next one waits for another
+		err = client.Call(asking, "GET", "/status", &s)
+	}
 	if err == nil {
 		return s
 	}

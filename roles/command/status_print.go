@@ -52,14 +52,14 @@ func findingRows(t table, s admin.CloudStatus, all bool) {
 	t.row(headline(s)) // monitoring systems show the first line
 	findings, moreFindings := first(s.Findings, statusFindings, all)
 	for _, f := range findings {
-		t.row(string(f.Severity()) + ": " + strings.ReplaceAll(f.Text(), "\n", "; "))
+		t.row(string(f.Severity()) + ": " + admin.OneLine(f.Text()))
 		if f.Fix != "" {
 			t.row("  fix: " + f.Fix)
 		}
 	}
 	gaps, moreGaps := first(s.Gaps, statusGaps, all)
 	for _, g := range gaps {
-		t.row("unknown: " + g.What + ": " + g.Why)
+		t.row("unknown: " + g.What + ": " + admin.OneLine(g.Why))
 	}
 	if more := moreFindings + moreGaps; more > 0 {
 		t.row(fmt.Sprintf("and %d more; see eucad status --all", more))

@@ -29,7 +29,7 @@ func (m *member) outageFindings(context.Context) (_ []admin.Finding, complete bo
 	}
 	what := "no front end leads, so all API calls fail"
 	if rt.outage != nil {
-		what = "the database is unreachable: " + rt.outage.Error()
+		what += ": " + rt.outage.Error()
 	}
 	return []admin.Finding{{Host: m.name, Key: "leader", What: what,
 		Fix: "check PostgreSQL, and run eucad status on this front end; guests keep running"}}, true

@@ -60,8 +60,11 @@ func (e Event) label() string {
 func (m message) body() string {
 	var b strings.Builder
 	for _, e := range m.Findings {
-		fmt.Fprintf(&b, "%s at %s UTC\n  %s\n", strings.ToUpper(e.label()), e.Time.UTC().Format(time.DateTime),
-			admin.Finding{Host: e.Host, What: e.What}.Text())
+		text := admin.Finding{Host: e.Host, What: e.What}.Text()
+		if e.State == stateResolved {
+			text = "No longer true: " + text
+		}
+		fmt.Fprintf(&b, "%s at %s UTC\n  %s\n", strings.ToUpper(e.label()), e.Time.UTC().Format(time.DateTime), text)
 		if e.Fix != "" {
 			fmt.Fprintf(&b, "  Fix: %s\n", e.Fix)
 		}

@@ -8,7 +8,6 @@ package notify
 import (
 	"context"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -149,7 +148,7 @@ func (n *Notifier) scrubbed(found []admin.Finding) []admin.Finding {
 	}
 	scrubber := support.NewScrubber(secrets)
 	clean := func(text string) string {
-		text = inert.Text(strings.ReplaceAll(scrubber.Text(text), "\n", "; "), "")
+		text = inert.Text(admin.OneLine(scrubber.Text(text)), "")
 		if runes := []rune(text); len(runes) > maxText {
 			return string(runes[:maxText]) + "…"
 		}
