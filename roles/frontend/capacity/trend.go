@@ -43,7 +43,7 @@ func (t trend) within(window time.Duration, now time.Time) trend {
 	return t[first:]
 }
 
-// rate returns the growth in a second. It is the lowest of those in the two halves of t and in its last quarter, because
+// rate returns the growth in a second. It is the lowest of those in the two halves of t and in its last quarter:
 // neither one step, such as an import, nor a growth that has ended is a trend.
 func (t trend) rate() float64 {
 	if len(t) < 3 {
