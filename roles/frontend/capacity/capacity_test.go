@@ -72,6 +72,16 @@ func TestLevelsDoNotFlap(t *testing.T) {
 	}
 }
 
+func TestPauseDoesNotEndAWarningOfGrowth(t *testing.T) {
+	for _, before := range []admin.Severity{admin.OK, admin.Warning} {
+		g := gauge{source: source{title: "a pool"}, size: 100_000, used: 58_000, severity: before}
+		g.trend, _ = sampled(90, func(m int) int64 { return 55_000 + 50*int64(min(m, 60)) })
+		if got := g.judge(); got != before {
+			t.Errorf("%s has become %s", before, got)
+		}
+	}
+}
+
 func TestSteadyGrowthWarnsEarly(t *testing.T) {
 	for _, tt := range []struct {
 		minutes   int

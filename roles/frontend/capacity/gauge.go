@@ -91,11 +91,11 @@ func (g *gauge) judge() admin.Severity {
 		}
 		return used*100 >= g.size*percent
 	}
-	soon := warningTime
-	if g.severity.AtLeast(admin.Warning) {
+	soon, warned := warningTime, g.severity.AtLeast(admin.Warning)
+	if warned {
 		soon *= 2
 	}
-	left, growing := g.trend.steadyTimeLeft(g.size - used)
+	left, growing := g.trend.steadyTimeLeft(g.size-used, warned)
 	switch {
 	case reached(admin.Critical, criticalPercent):
 		return admin.Critical

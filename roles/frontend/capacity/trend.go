@@ -49,17 +49,17 @@ func (t trend) rate() float64 {
 	if len(t) < 3 {
 		return 0
 	}
-	between := func(from, to int) float64 {
-		return float64(t[to].used-t[from].used) / t[to].at.Sub(t[from].at).Seconds()
-	}
 	last := len(t) - 1
-	return min(between(0, last/2), between(last/2, last), between(last*3/4, last))
+	return min(t[:last/2+1].meanRate(), t[last/2:].meanRate(), t[last*3/4:].meanRate())
 }
+
+// meanRate needs two samples.
+func (t trend) meanRate() float64 { return float64(t[len(t)-1].used-t[0].used) / t.span().Seconds() }
 
 // timeLeft returns the earliest of the windows' forecasts of when free will be used up.
 func (t trend) timeLeft(free int64, now time.Time) (left time.Duration, ok bool) {
 	for _, window := range []trend{t, t.within(shortWindow, now), t.within(burstWindow, now)} {
-		if one, has := window.timeToUse(free); has && (!ok || one < left) {
+		if one, has := window.timeToUse(free, window.rate()); has && (!ok || one < left) {
 			left, ok = one, true
 		}
 	}
@@ -75,16 +75,19 @@ func (t trend) span() time.Duration {
 
 func (t trend) isSteady() bool { return t.span() >= steadySpan }
 
-// steadyTimeLeft is timeLeft for the long window alone.
-func (t trend) steadyTimeLeft(free int64) (_ time.Duration, ok bool) {
-	if !t.isSteady() {
+// steadyTimeLeft is timeLeft for the long window alone. Once that has caused a warning, a pause does not end it.
+func (t trend) steadyTimeLeft(free int64, warned bool) (_ time.Duration, ok bool) {
+	switch {
+	case !t.isSteady():
 		return 0, false
+	case warned:
+		return t.timeToUse(free, t.meanRate())
 	}
-	return t.timeToUse(free)
+	return t.timeToUse(free, t.rate())
 }
 
-func (t trend) timeToUse(free int64) (_ time.Duration, ok bool) {
-	rate, limit := t.rate(), horizon
+func (t trend) timeToUse(free int64, rate float64) (_ time.Duration, ok bool) {
+	limit := horizon
 	if t.span() < longWindow/2 {
 		limit = reach * t.span()
 	}
