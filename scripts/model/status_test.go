@@ -151,6 +151,27 @@ func TestDatabaseOutageIsReported(t *testing.T) {
 	c.wantParts(c.status(2), "the database, since")
 }
 
+func TestStatusAfterTheLeaderDies(t *testing.T) {
+	tier.Require(t, tier.Postgres)
+	t.Parallel()
+	c := newFrontEndPair(t)
+	leader, _ := c.leader()
+	c.hosts[leader].stop(syscall.SIGKILL)
+	c.front = c.hosts[1-leader]
+	var out string
+	c.await("the dead front end is a finding", func() error {
+		_ = admin.NewClient(c.front.dir).Call(t.Context(), "POST", "/cloud/checkup", new(any)) // it may not lead yet
+		if out, _ = c.try("status", "--all"); !strings.Contains(out, "is down") || strings.Contains(out, "unknown: ") {
+			return errors.New(out)
+		}
+		return nil
+	})
+	c.wantParts(out, c.hosts[leader].name+": the front end is down")
+	if strings.Count(out, "is down") != 1 {
+		t.Errorf("it is reported twice:\n%s", out)
+	}
+}
+
 // BenchmarkStatus compares the CPU time of eucad status in a simulator that has 100,000 instances with that in one that
 // has 1,000. It counts the command and the whole simulator, with the round of checks that the command starts when the
 // last one is old. Medians leave out the simulator's periodic work.
