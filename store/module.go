@@ -91,8 +91,19 @@ type Module struct {
 	// Encrypted is set by a module that keeps values under KMS keys.
 	Encrypted *Encrypted
 
+	// Files is set by a module whose rows name files in the object store.
+	Files *Files
+
 	// KeyWrapper is set by the module that holds KMS keys.
 	KeyWrapper KeyWrapper
+}
+
+// Files describes a module's object.Folder. Checks and restores then cover it.
+type Files struct {
+	Folder string
+
+	// Needed returns the names of the files that the rows of an account need, or those of all accounts for "".
+	Needed func(ctx context.Context, rx Rx, account string) ([]string, error)
 }
 
 // AnyTable is a *Table of any row type.

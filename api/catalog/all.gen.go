@@ -18,6 +18,7 @@ var All = []API{
 	{"events", "events", "eventbridge", "json", "2015-10-07", "AWSEvents", "", "", ""},
 	{"iam", "iam", "iam", "query", "2010-05-08", "", "https://iam.amazonaws.com/doc/", "", ""},
 	{"kms", "kms", "kms", "json", "2014-11-01", "TrentService", "", "", ""},
+	{"lambda", "lambda", "lambda", "rest-json", "2015-03-31", "", "", "", ""},
 	{"logs", "logs", "cloudwatch_logs", "json", "2014-03-28", "Logs_20140328", "", "", ""},
 	{"cloudwatch", "monitoring", "cloudwatch", "json", "2010-08-01", "GraniteServiceVersion20100801", "http://monitoring.amazonaws.com/doc/", "1.0", "query cbor"},
 	{"rbin", "rbin", "rbin", "rest-json", "2021-06-15", "", "", "", ""},

@@ -25,6 +25,7 @@ const (
 	sns     = "Amazon Simple Notification Service"
 	events  = "CloudWatch Events"
 	ssm     = "AWS Systems Manager"
+	lambda  = "AWS Lambda"
 
 	cloudwatch = "AmazonCloudWatch"
 )
@@ -55,6 +56,8 @@ var lines = map[[2]string]struct{ service, usageType string }{
 	{usage.SQSRequests}:             {sqs, "Requests-RBP"},
 	{usage.SNSRequests}:             {sns, "Requests-Tier1"},
 	{usage.Events}:                  {events, "Event-64K-Chunks"},
+	{usage.LambdaRequests}:          {lambda, "Request"},
+	{usage.LambdaDuration}:          {lambda, "Lambda-GB-Second"},
 	{usage.SSMCommands}:             {ssm, "RunCommand-Invocations"},
 	{usage.SSMSessions}:             {ssm, "SessionManager-Sessions"},
 	{usage.Metrics}:                 {cloudwatch, "CW:MetricMonitorUsage"},

@@ -6,8 +6,6 @@ import "strings"
 // a sentence that says what to use instead. It returns "" if there is nothing.
 func Alternative(service, name string) string {
 	switch service {
-	case "lambda":
-		return " Run the code on an instance, and send it events through an SQS queue or an SNS topic."
 	case "elasticfilesystem", "fsx":
 		return " Run an NFS server on an instance with a volume, or keep the files in S3."
 	case "rds", "elasticache", "memorydb", "redshift":

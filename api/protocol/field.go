@@ -20,7 +20,7 @@ import (
 //	element                  the name of a list's items in XML, unless it is "member"
 //	entry                    the names of a map's keys and values in the Query protocol, unless they are "key,value"
 //	flat                     in the Query protocol, the name of the items of a list or map that nothing encloses
-//	in                       in a REST protocol: uri, querystring, header or payload
+//	in                       in a REST protocol: uri, querystring, header, payload or statusCode
 //	role                     client-token, page-token, page-size or truncated
 //	required, sensitive      as in AWS's model; a sensitive value is never quoted or audited
 //	unsupported              the member is refused unless it asks for nothing; see asksForNothing

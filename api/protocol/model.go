@@ -39,8 +39,9 @@ func (m *Model) Knows(action string) bool {
 	return ok
 }
 
-func (m *Model) isQuery() bool { return m.isEC2() || m.Speaks("query") }
-func (m *Model) isEC2() bool   { return m.Protocol == "ec2" }
+func (m *Model) isQuery() bool  { return m.isEC2() || m.Speaks("query") }
+func (m *Model) isEC2() bool    { return m.Protocol == "ec2" }
+func (m *Model) isLambda() bool { return m.Name == "lambda" }
 
 // status returns the HTTP status of an error. Clients retry on 500 and 503.
 func (m *Model) status(fault string) int { return m.describe(fault).Status }

@@ -31,9 +31,16 @@ func (x *Exchange) pathSegments() []string {
 
 func (x *Exchange) findRoute() {
 	for i, r := range x.Model.Routes {
-		if r.Method == x.http.Method && slices.EqualFunc(segments(r.Path), x.pathSegments(),
+		path, parameter, specific := strings.Cut(r.Path, "?")
+		if r.Method != x.http.Method || !slices.EqualFunc(segments(path), x.pathSegments(),
 			func(want, got string) bool { return want == got || strings.HasPrefix(want, "{") }) {
-			x.route, x.Action = &x.Model.Routes[i], r.Action
+			continue
+		}
+		if name, value, _ := strings.Cut(parameter, "="); specific && x.http.URL.Query().Get(name) != value {
+			continue
+		}
+		if x.route, x.Action = &x.Model.Routes[i], r.Action; specific {
+			return
 		}
 	}
 }
@@ -86,7 +93,9 @@ func moveHeaders(w http.ResponseWriter, out any) (payload []byte) {
 	v := reflect.ValueOf(out).Elem()
 	for i, f := range fieldsOf(v.Type()) {
 		if member := v.Field(i); f.in == "payload" {
-			payload = member.Bytes()
+			if payload = member.Bytes(); payload == nil {
+				payload = []byte{}
+			}
 		} else if f.in == "header" && !member.IsNil() {
 			w.Header().Set(f.name, text(member.Elem()))
 			member.SetZero()
@@ -96,16 +105,40 @@ func moveHeaders(w http.ResponseWriter, out any) (payload []byte) {
 }
 
 func (restCodec) respond(x *Exchange, w http.ResponseWriter, out any) {
-	if payload := moveHeaders(w, out); payload != nil {
-		x.send(w, x.route.Status, "application/octet-stream", payload)
-	} else {
-		x.send(w, x.route.Status, "application/json", EncodeJSON(out))
+	status := cmp.Or(takeStatus(out), x.route.Status)
+	switch payload := moveHeaders(w, out); {
+	case payload == nil:
+		x.send(w, status, "application/json", EncodeJSON(out))
+	case x.Model.isLambda():
+		x.send(w, status, "application/json", payload)
+	default:
+		x.send(w, status, "application/octet-stream", payload)
 	}
+}
+
+// takeStatus clears the member of an output that is the HTTP status, and returns its value or 0.
+func takeStatus(out any) (status int) {
+	v := reflect.ValueOf(out).Elem()
+	for i, f := range fieldsOf(v.Type()) {
+		if member := v.Field(i); f.in == "statusCode" && !member.IsNil() {
+			status = int(member.Elem().Int())
+			member.SetZero()
+		}
+	}
+	return status
 }
 
 func (restCodec) fail(x *Exchange, w http.ResponseWriter, f *cloud.Fault) {
 	w.Header().Set("X-Amzn-Errortype", f.Code)
-	x.send(w, x.Model.status(f.Code), "application/json", jsonError(f.Code, f.Msg))
+	e, body := x.Model.describe(f.Code), jsonError(f.Code, f.Msg)
+	if x.Model.isLambda() {
+		blamed := "User"
+		if e.Status >= http.StatusInternalServerError {
+			blamed = "Service"
+		}
+		body = EncodeJSON(map[string]string{"__type": f.Code, "Type": blamed, e.MessageKey: f.Msg})
+	}
+	x.send(w, e.Status, "application/json", body)
 }
 
 func (restCodec) unknownAction(x *Exchange) error {
@@ -113,18 +146,24 @@ func (restCodec) unknownAction(x *Exchange) error {
 		cloud.Clip(x.http.URL.Path))
 }
 
-// EncodeRESTJSON returns the request that a client sends for an input whose path and query members are strings.
-func (m *Model) EncodeRESTJSON(in any) (method string, target *url.URL, body []byte) {
-	document, params := reflect.New(reflect.TypeOf(in).Elem()), url.Values{}
+// EncodeRESTJSON returns the request that a client sends for an input.
+func (m *Model) EncodeRESTJSON(in any) (method string, target *url.URL, header http.Header, body []byte) {
+	document, header := reflect.New(reflect.TypeOf(in).Elem()), http.Header{}
 	v := document.Elem()
 	v.Set(reflect.ValueOf(in).Elem())
 	route := m.Routes[slices.IndexFunc(m.Routes, func(r Route) bool { return r.Action+"Input" == v.Type().Name() })]
+	path, fixed, _ := strings.Cut(route.Path, "?")
+	params, _ := url.ParseQuery(fixed)
 	for i, f := range fieldsOf(v.Type()) {
 		switch member := v.Field(i); {
 		case f.in == "" || member.IsNil():
 			continue
 		case f.in == "uri": // an empty segment would select another action
-			route.Path = strings.Replace(route.Path, "{"+f.name+"}", url.QueryEscape(cmp.Or(text(member.Elem()), "-")), 1)
+			path = strings.Replace(path, "{"+f.name+"}", url.QueryEscape(cmp.Or(text(member.Elem()), "-")), 1)
+		case f.in == "payload":
+			body = member.Bytes()
+		case f.in == "header":
+			header.Set(f.name, text(member.Elem()))
 		case member.Kind() == reflect.Slice:
 			params[f.name] = slices.Sorted(slices.Values(member.Interface().([]string)))
 		default:
@@ -135,6 +174,6 @@ func (m *Model) EncodeRESTJSON(in any) (method string, target *url.URL, body []b
 	if !v.IsZero() {
 		body = EncodeJSON(document.Interface())
 	}
-	target, _ = url.Parse(strings.ReplaceAll(strings.TrimSuffix(route.Path+"?"+params.Encode(), "?"), "+", "%20"))
-	return route.Method, target, body
+	target, _ = url.Parse(strings.ReplaceAll(strings.TrimSuffix(path+"?"+params.Encode(), "?"), "+", "%20"))
+	return route.Method, target, header, body
 }

@@ -184,9 +184,13 @@ func Matches(pattern, s string) bool {
 	return match.(func(string) bool)(s)
 }
 
+// awsRegions is how Lambda's patterns match a region. An operator may choose any name.
+const awsRegions = `[a-z]{2}((-gov)|(-iso([a-z]?)))?-[a-z]+-\d{1}`
+
 // compile has a shortcut for the usual pattern, one repeated class of characters. A regular expression would take
 // longer for a policy document than the rest of its request.
 func compile(pattern string) func(string) bool {
+	pattern = strings.ReplaceAll(pattern, awsRegions, `[a-z0-9-]+`)
 	re, err := syntax.Parse(strings.TrimSuffix(strings.TrimPrefix(pattern, "^"), "$"), syntax.Perl)
 	if err != nil || re.Op != syntax.OpStar && re.Op != syntax.OpPlus || re.Sub[0].Op != syntax.OpCharClass {
 		return regexp.MustCompile(`^(?:` + pattern + `)$`).MatchString

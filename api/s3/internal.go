@@ -134,5 +134,6 @@ func (w *bufferedResponse) Write(b []byte) (int, error) {
 		w.err = cloud.Faultf("EntityTooLarge", "The object is larger than the maximum of %d bytes.", w.limit)
 		return 0, w.err
 	}
+	w.body.Grow(max(0, int(announced)-w.body.Len()))
 	return w.body.Write(b)
 }

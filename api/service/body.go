@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 
@@ -18,6 +19,9 @@ import (
 const (
 	maxSmall  = 1 << 16 // bytes of a body whose sender need not be known
 	maxUnseen = 1 << 26 // bytes of all larger bodies whose signature is not seen yet
+
+	// mostHeld is what one body counts toward maxUnseen, so that an upload of a function's code leaves room for others.
+	mostHeld = maxUnseen * 3 / 4
 )
 
 // signer reads the body of a request, unless its head is refused already, and tells who signed it all. A refusal of
@@ -33,6 +37,11 @@ func (h *Handler) signer(w http.ResponseWriter, r *http.Request, x *protocol.Exc
 		}
 	}
 	limit := h.bodyLimit(x)
+	if s := h.serviceOf(x); s.Codes.TooLarge != "" && r.ContentLength > limit {
+		w.Header().Set("Connection", "close")
+		return who, nil, s.fault(s.Codes.TooLarge,
+			fmt.Sprintf("Request must be smaller than %d bytes for the %s operation", limit, x.Action))
+	}
 	held, err := h.hold(r, named, limit)
 	if err != nil {
 		w.Header().Set("Connection", "close")
@@ -54,8 +63,11 @@ func (h *Handler) signer(w http.ResponseWriter, r *http.Request, x *protocol.Exc
 	return sigv4.Identity{}, body, err
 }
 
-// bodyLimit is that of a whole service, because a form names its action only in the body.
+// bodyLimit is that of a whole service, because a form names its action only in the body. A path names it earlier.
 func (h *Handler) bodyLimit(x *protocol.Exchange) int64 {
+	if x.Model.Routes != nil {
+		return h.serviceOf(x).options(x.Action).MaxBody
+	}
 	return max(h.serviceOf(x).maxBody, query.MaxBody)
 }
 
@@ -110,7 +122,8 @@ func (h *Handler) hold(r *http.Request, named bool, limit int64) (int64, error) 
 	case !named:
 		return 0, cloud.Faultf("InvalidRequest", "The request is larger than %d bytes and has no signature in its headers.",
 			maxSmall)
-	case h.unseen.Add(size) > maxUnseen:
+	}
+	if size = min(size, mostHeld); h.unseen.Add(size) > maxUnseen {
 		h.unseen.Add(-size)
 		return 0, cloud.Faultf("Unavailable", "Too many concurrent large requests. Try again.")
 	}

@@ -76,7 +76,7 @@ type Options struct {
 	KeepEmpty      []string // parameters of a Query API whose empty value differs from none; "*" for all
 	MaxClientToken int      // of EC2; 0 for 64
 	Unsigned       bool     // it needs no signature; the request then has no Account
-	MaxBody        int64    // bytes of a request, both compressed and not, up to query.MaxLargeBody; 0 for query.MaxBody
+	MaxBody        int64    // bytes of a request, both compressed and not; 0 for query.MaxBody
 
 	// DataPlane marks an action that carries messages, metrics or log events. Only its denials reach the audit trail,
 	// and its Rate defaults to dataPlaneRate.
@@ -96,6 +96,7 @@ type Codes struct {
 	ClientToken string // for one that another request has used; "" for IdempotentParameterMismatch
 	PageToken   string // "" for Invalid
 	Throttled   string // "" for RequestLimitExceeded
+	TooLarge    string // for a body above the MaxBody of a REST action; "" for InvalidRequest
 }
 
 // Served returns the names of the service's actions, sorted.

@@ -1,6 +1,8 @@
 package frontend
 
 import (
+	"context"
+
 	"eucad/api/acm"
 	"eucad/api/autoscaling"
 	"eucad/api/cloudformation"
@@ -18,6 +20,7 @@ import (
 	"eucad/api/events"
 	"eucad/api/iam"
 	"eucad/api/kms"
+	"eucad/api/lambda"
 	"eucad/api/logs"
 	"eucad/api/messaging"
 	"eucad/api/quotas"
@@ -34,6 +37,7 @@ import (
 	"eucad/roles/frontend/deliver"
 	"eucad/roles/frontend/meter"
 	"eucad/roles/loop"
+	"eucad/store"
 )
 
 // newServices is the only list of services. Routing, background loops, the deletion of accounts
@@ -66,6 +70,8 @@ func (f *FrontEnd) newServices(env *action.Env, ec2Loops []service.Loop, outside
 		ssm.New(d, f.agents),
 		secretsmanager.New(d),
 		logs.New(d, f.Telemetry, f.Series),
+		lambda.New(lambda.Options{Deps: d, Objects: f.objects.Store,
+			CheckRuntime: func(context.Context, store.Rx, string) error { return nil }}),
 		cloudformation.New(d),
 		cloudtrail.New(d, f.gate.Trail),
 		quotas.New(d),

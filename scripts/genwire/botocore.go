@@ -121,7 +121,7 @@ func (d *definition) addError(m *Model, name string) {
 		m.QueryCodes[name] = code
 	}
 	m.Errors[name] = cmp.Or(s.Error.HTTPStatusCode, status)
-	if _, ok := s.Members["Message"]; ok && m.Protocol == "json" {
+	if _, ok := s.Members["Message"]; ok && (m.Protocol == "json" || m.Name == "lambda") {
 		m.MessageKeys[name] = "Message"
 	}
 }

@@ -33,7 +33,7 @@ func quotasPage() string {
 	b.WriteString(strings.ReplaceAll(quotasIntroduction, "~", "`"))
 	titles := map[string]string{"ssm": "Parameter Store", "secretsmanager": "Secrets Manager", "route53": "Route 53",
 		"logs": "CloudWatch Logs", "events": "EventBridge", "dlm": "Data Lifecycle Manager", "rbin": "Recycle Bin",
-		"cloudformation": "CloudFormation", "ec2": "EC2, EBS, VPC and S3"}
+		"cloudformation": "CloudFormation", "lambda": "Lambda", "ec2": "EC2, EBS, VPC and S3"}
 	for _, m := range schema.Modules() {
 		if len(m.Quotas) > 0 {
 			writeQuotas(&b, cmp.Or(titles[m.Name], strings.ToUpper(m.Name)), m.Quotas, m.Name == "ec2" || m.Name == "elb")

@@ -11,6 +11,7 @@ import (
 	"eucad/store"
 	"eucad/store/module/ec2"
 	"eucad/store/object"
+	"eucad/store/schema"
 )
 
 // An IndexAction says what a restore did with the object index.
@@ -69,6 +70,11 @@ func (out *Restored) fallBack(
 	for _, t := range out.Traffic {
 		if !t.Kept || out.Records == store.RewoundRecords { // deleted log groups return with their chunks
 			needs.Folders = append(needs.Folders, string(t.Name))
+		}
+	}
+	for _, f := range schema.Files() {
+		if out.Records == store.RewoundRecords {
+			needs.Folders = append(needs.Folders, f.Folder)
 		}
 	}
 	var err error

@@ -29,6 +29,9 @@ func (s *Store) Folder(name string) Folder { return Folder{s, name + "/"} }
 // InFolder reports whether a name in a CheckResult is that of a file in a folder.
 func InFolder(name, folder string) bool { return strings.HasPrefix(name, systemBucket+"/"+folder+"/") }
 
+// Path returns the name that a file has in a CheckResult.
+func (f Folder) Path(name string) string { return systemBucket + "/" + f.prefix + name }
+
 // bucket returns the hidden bucket, or nil before its first file.
 func (f Folder) bucket() *Bucket {
 	return f.s.buckets.find(systemBucket)
@@ -90,6 +93,34 @@ func (f Folder) Get(ctx context.Context, name string, w io.Writer) error {
 	}
 	defer o.Close()
 	return o.Read(ctx, w, 0, o.Size)
+}
+
+// Open returns a file and its size. The caller closes it.
+func (f Folder) Open(ctx context.Context, name string) (io.ReadCloser, int64, error) {
+	b := f.bucket()
+	if b == nil {
+		return nil, 0, noKey(name)
+	}
+	o, err := f.s.Get(ctx, b, f.prefix+name, "")
+	if err != nil {
+		return nil, 0, err
+	}
+	r, w := io.Pipe()
+	go func() {
+		defer o.Close()
+		w.CloseWithError(o.Read(ctx, w, 0, o.Size))
+	}()
+	return r, o.Size, nil
+}
+
+// Copy is Put with the content of a file in any folder.
+func (f Folder) Copy(ctx context.Context, name string, from Folder, source string) error {
+	r, size, err := from.Open(ctx, source)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	return f.Put(ctx, name, r, size)
 }
 
 // Delete deletes a file, if it exists.

@@ -20,6 +20,7 @@ import (
 	"eucad/store/module/events"
 	"eucad/store/module/iam"
 	"eucad/store/module/kms"
+	"eucad/store/module/lambda"
 	"eucad/store/module/logs"
 	"eucad/store/module/outbox"
 	"eucad/store/module/rbin"
@@ -36,12 +37,22 @@ func Modules() []store.Module {
 	return []store.Module{ec2.Module, iam.Module, kms.Module, ssm.Module, secretsmanager.Module, console.Module,
 		outbox.Module, events.Module, sqs.Module, sns.Module,
 		route53.Module, acm.Module, cloudwatch.Module, autoscaling.Module,
-		elb.Module, logs.Module, dlm.Module, rbin.Module, cloudformation.Module, deletion.Module}
+		elb.Module, logs.Module, dlm.Module, rbin.Module, cloudformation.Module, lambda.Module, deletion.Module}
 }
 
 // Encrypting returns the modules that keep values under KMS keys.
 func Encrypting() []store.Module {
 	return slices.DeleteFunc(Modules(), func(m store.Module) bool { return m.Encrypted == nil })
+}
+
+// Files returns the folders that modules have in the object store.
+func Files() (all []store.Files) {
+	for _, m := range Modules() {
+		if m.Files != nil {
+			all = append(all, *m.Files)
+		}
+	}
+	return all
 }
 
 // Items returns the resource types that can be restored alone, under their own IDs.

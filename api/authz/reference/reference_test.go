@@ -16,7 +16,7 @@ func TestActions(t *testing.T) {
 			t.Errorf("Has(%q) = %v, want %v", key, got, want)
 		}
 	}
-	if got := Actions("lambda"); got != nil {
-		t.Errorf("Actions(lambda) = %v, want nil", got)
+	if got := Actions("dynamodb"); got != nil {
+		t.Errorf("Actions(dynamodb) = %v, want nil", got)
 	}
 }

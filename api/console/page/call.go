@@ -44,7 +44,7 @@ func (r *Request) request(m *protocol.Model, action string, in any) (*recorder, 
 	var body []byte
 	switch m.Protocol {
 	case "rest-json":
-		call.Method, call.URL, body = m.EncodeRESTJSON(in)
+		call.Method, call.URL, call.Header, body = m.EncodeRESTJSON(in)
 	case "rest-xml":
 		call.Method, call.URL, body = m.EncodeRESTXML(in)
 	case "json":

@@ -48,7 +48,7 @@ func TestIdentity(t *testing.T) {
 	}
 	for action, want := range map[string]string{
 		"EC2:runinstances": "", "ec2:Describe*": "", "s3:*Object": "", "s3:?etObject": "", "*:*": "",
-		"ec2:CreateTransitGateway": "", "lambda:Anything": "", "execute-api:Invoke": "",
+		"ec2:CreateTransitGateway": "", "dynamodb:Anything": "", "execute-api:Invoke": "",
 		"ec2:RunInstance": "matches no action", "ec2:Descibe*": "matches no action",
 		"RunInstances": "a service and a name", "ec2:": "a service and a name", "ec*:Run*": "a service and a name",
 		"ec2: RunInstances": "a service and a name",

@@ -77,7 +77,6 @@ func TestRefusalsNameAnAlternative(t *testing.T) {
 	t.Parallel()
 	root := servicetest.New(t).Root
 	const unknown, unsupported = "UnknownOperationException", "UnsupportedOperation"
-	root.REST("lambda", http.MethodGet, "/2015-03-31/functions", "").Fails(unknown, "Run the code on an instance")
 	root.REST("elasticfilesystem", http.MethodGet, "/2015-02-01/file-systems", "").Fails(unknown, "NFS")
 	root.REST("ecs", http.MethodPost, "/", "{}", "X-Amz-Target", "ECS.ListClusters").Fails(unknown, "kubernetes.md")
 	root.REST("rds", http.MethodPost, "/", "Action=CreateDBInstance").Fails("InvalidAction", "Run the database")

@@ -37,7 +37,7 @@ func (s *site) call(c *servicetest.Client, action string, parameters map[string]
 	if api.Protocol == "rest-xml" {
 		return c.RESTXML(api.Model, in)
 	}
-	method, target, body := api.EncodeRESTJSON(in)
+	method, target, _, body := api.EncodeRESTJSON(in)
 	return c.REST(api.Name, method, target.RequestURI(), string(body))
 }
 

@@ -85,7 +85,7 @@ func (s *dlmSite) changeAccount(change func(*cloud.Account)) {
 func settle() { time.Sleep(10 * time.Second) }
 
 func dlmCall(c *servicetest.Client, in any) *servicetest.Response {
-	method, target, body := wire.Model.EncodeRESTJSON(in)
+	method, target, _, body := wire.Model.EncodeRESTJSON(in)
 	return c.REST("dlm", method, target.RequestURI(), string(body))
 }
 

@@ -10,6 +10,7 @@ import (
 	"eucad/roles/frontend/pools"
 	"eucad/roles/frontend/repair"
 	"eucad/store/backup/content"
+	"eucad/store/module/lambda"
 	"eucad/store/object"
 	"eucad/store/traffic"
 )
@@ -58,6 +59,10 @@ func CheckContent(ctx context.Context, c *content.Checker, deep bool) ([]admin.F
 		fix := contentFixes[p.Kind]
 		if object.InFolder(p.ID, string(traffic.Telemetry)) {
 			fix = "it holds older logs or metrics; restore a full backup; or, " + traffic.Telemetry.RepairFix()
+		}
+		if object.InFolder(p.ID, lambda.Folder) {
+			fix = "it holds the code of a function or layer of the account in its name; restore a full backup, " +
+				"or have that account upload the code again"
 		}
 		out = append(out, admin.Finding{What: fmt.Sprintf("%s %s has missing or damaged content: %s", p.Kind, p.ID, p.Why),
 			Fix: fix})

@@ -40,7 +40,9 @@ func (r *Restorer) item(ctx context.Context, from source, in admin.ItemRestore) 
 		return j.preview(ctx)
 	}
 	defer r.DB.HoldSweeps()()
-	for _, step := range []func(context.Context) error{j.check, j.copyDisks, j.copyImages, j.copyTraffic, j.copyBuckets} {
+	for _, step := range []func(context.Context) error{
+		j.check, j.copyDisks, j.copyImages, j.copyTraffic, j.copyFiles, j.copyBuckets,
+	} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}

@@ -116,6 +116,20 @@ func (s source) imageFile(ctx context.Context, hash string) (string, error) {
 	return f.Name(), errors.Join(s.objects.Images().Get(ctx, image, f), f.Close())
 }
 
+func (j *job) copyFiles(ctx context.Context) error {
+	for folder, names := range j.Files {
+		for _, name := range names {
+			err := j.Objects.Folder(folder).Copy(ctx, name, j.from.objects.Folder(folder), name)
+			if object.IsLost(err) {
+				j.miss("the backup lacks the file %s/%s", folder, name)
+			} else if err != nil {
+				return fmt.Errorf("copy the file %s/%s: %w", folder, name, err)
+			}
+		}
+	}
+	return nil
+}
+
 func (j *job) copyTraffic(ctx context.Context) error {
 	for _, t := range j.Traffic {
 		to := j.Databases[slices.IndexFunc(j.Databases, func(db *traffic.DB) bool { return db.Name == t.Name })]

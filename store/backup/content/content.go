@@ -172,6 +172,9 @@ func (c *Checker) Check(ctx context.Context, deep bool) (Report, error) {
 	if err := c.checkKeys(ctx, &r, inv, before); err != nil {
 		r.Unchecked = append(r.Unchecked, Unchecked{"the keys of encrypted data", err})
 	}
+	if err := c.checkFiles(ctx, &r); err != nil {
+		r.Unchecked = append(r.Unchecked, Unchecked{"the code of functions", err})
+	}
 	return r, c.markCollectable(ctx, r.Unreferenced)
 }
 

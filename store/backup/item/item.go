@@ -33,9 +33,10 @@ type Plan struct {
 	Content  object.Selection
 	Volumes  []Volume
 	Traffic  []Traffic
-	KeyIDs   map[string]bool // of the KMS keys that its data needs, apart from that in buckets
-	Excluded []string        // the volumes of an instance that its owner has kept out of backups
-	Missing  []string        // what the backup lacks
+	Files    map[string][]string // of schema.Files, by folder
+	KeyIDs   map[string]bool     // of the KMS keys that its data needs, apart from that in buckets
+	Excluded []string            // the volumes of an instance that its owner has kept out of backups
+	Missing  []string            // what the backup lacks
 }
 
 // A Volume is recreated from a snapshot.
@@ -66,7 +67,7 @@ func Read(ctx context.Context, storeFile, dir string, name Name) (*Plan, error) 
 		}
 		p.addDisks()
 		if p.Account != nil {
-			p.Content.Owner, err = p.Owner, p.addVolumes(ctx, rx)
+			p.Content.Owner, err = p.Owner, errors.Join(p.addVolumes(ctx, rx), p.addFiles(ctx, rx))
 		}
 		if name.Noun == ec2.InstanceItem.Noun {
 			err = p.addInstance(ctx, rx)
@@ -119,6 +120,19 @@ func (p *Plan) addVolumes(ctx context.Context, rx store.Rx) error {
 		delete(p.LeftOut, ec2.KindVolume)
 	}
 	return errors.Join(err1, err2, err3)
+}
+
+func (p *Plan) addFiles(ctx context.Context, rx store.Rx) error {
+	p.Files = map[string][]string{}
+	for _, f := range schema.Files() {
+		names, err := f.Needed(ctx, rx, p.Owner)
+		if err != nil {
+			return err
+		}
+		p.Files[f.Folder] = names
+		p.Content.AddFiles(f.Folder, names)
+	}
+	return nil
 }
 
 func (p *Plan) addInstance(ctx context.Context, rx store.Rx) (err error) {

@@ -180,7 +180,8 @@ func Hold(ctx context.Context, bytes int64) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	// An account leaves as much as it takes, so that a few cannot keep the others out.
-	if has := w.join().bodies; has+bytes > accountBodies || has+bytes > totalBodies-b.bodies {
+	// A single body may be larger, because the code of a function is.
+	if has := w.join().bodies; has > 0 && has+bytes > accountBodies || has+bytes > totalBodies-b.bodies {
 		return ErrExceeded
 	}
 	w.add(0, bytes)

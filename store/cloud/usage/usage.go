@@ -49,6 +49,9 @@ const (
 	SNSRequests = "sns-requests"
 	Events      = "events" // of PutEvents
 
+	LambdaRequests = "lambda-requests"
+	LambdaDuration = "lambda-duration" // noted as MiB of memory times milliseconds
+
 	SSMCommands = "ssm-commands" // one for each instance that is sent one
 	SSMSessions = "ssm-sessions"
 
@@ -89,6 +92,7 @@ var units = map[string]struct {
 	Alarm: {"hours", hourMS}, Dashboard: {"hours", hourMS},
 	SQSRequests: {"requests", 1}, SNSRequests: {"requests", 1}, Events: {"requests", 1},
 	SSMCommands: {"requests", 1}, SSMSessions: {"requests", 1},
+	LambdaRequests: {"requests", 1}, LambdaDuration: {"GiB-seconds", 1024 * 1000},
 	LogIngestion: {"GiB", gib}, LogStorage: {"GiB-hours", gib * hourMS},
 	Metrics: {"hours", 1}, CloudWatchRequests: {"requests", 1},
 }

@@ -1,0 +1,88 @@
+-- Unless a comment says otherwise, id is an ARN.
+CREATE TABLE lambda_function (
+	id TEXT PRIMARY KEY,
+	account_id TEXT NOT NULL,
+	reserved INTEGER NOT NULL,
+	body TEXT NOT NULL
+) STRICT;
+CREATE INDEX lambda_function_account ON lambda_function (account_id, id);
+
+-- sort_key orders the versions by function and number.
+CREATE TABLE lambda_version (
+	id TEXT PRIMARY KEY,
+	account_id TEXT NOT NULL,
+	sort_key TEXT NOT NULL,
+	body TEXT NOT NULL
+) STRICT;
+CREATE INDEX lambda_version_account ON lambda_version (account_id, sort_key);
+
+CREATE TABLE lambda_alias (
+	id TEXT PRIMARY KEY,
+	account_id TEXT NOT NULL,
+	body TEXT NOT NULL
+) STRICT;
+CREATE INDEX lambda_alias_account ON lambda_alias (account_id, id);
+
+-- sort_key orders the versions by layer, and then from the newest.
+CREATE TABLE lambda_layer (
+	id TEXT PRIMARY KEY,
+	account_id TEXT NOT NULL,
+	sort_key TEXT NOT NULL,
+	body TEXT NOT NULL
+) STRICT;
+CREATE INDEX lambda_layer_account ON lambda_layer (account_id, sort_key);
+
+-- The last version number of a function or a layer.
+CREATE TABLE lambda_counter (
+	id TEXT PRIMARY KEY,
+	account_id TEXT NOT NULL,
+	body TEXT NOT NULL
+) STRICT;
+CREATE INDEX lambda_counter_account ON lambda_counter (account_id, id);
+
+-- id is the name of a file in the object store. expires is in milliseconds, or 0 while the file is in use.
+CREATE TABLE lambda_code (
+	id TEXT PRIMARY KEY,
+	account_id TEXT NOT NULL,
+	size INTEGER NOT NULL,
+	expires INTEGER NOT NULL,
+	body TEXT NOT NULL
+) STRICT;
+CREATE INDEX lambda_code_account ON lambda_code (account_id, id);
+CREATE INDEX lambda_code_expires ON lambda_code (expires);
+
+CREATE TABLE lambda_permission (
+	id TEXT PRIMARY KEY,
+	account_id TEXT NOT NULL,
+	body TEXT NOT NULL
+) STRICT;
+CREATE INDEX lambda_permission_account ON lambda_permission (account_id, id);
+
+CREATE TABLE lambda_event_config (
+	id TEXT PRIMARY KEY,
+	account_id TEXT NOT NULL,
+	body TEXT NOT NULL
+) STRICT;
+CREATE INDEX lambda_event_config_account ON lambda_event_config (account_id, id);
+
+CREATE TABLE lambda_url (
+	id TEXT PRIMARY KEY,
+	account_id TEXT NOT NULL,
+	url_id TEXT NOT NULL,
+	body TEXT NOT NULL
+) STRICT;
+CREATE INDEX lambda_url_account ON lambda_url (account_id, id);
+CREATE UNIQUE INDEX lambda_url_id ON lambda_url (url_id);
+
+CREATE TABLE lambda_mapping (
+	id TEXT PRIMARY KEY,
+	account_id TEXT NOT NULL,
+	function_arn TEXT NOT NULL,
+	source_arn TEXT NOT NULL,
+	enabled INTEGER NOT NULL,
+	body TEXT NOT NULL
+) STRICT;
+CREATE INDEX lambda_mapping_account ON lambda_mapping (account_id, id);
+CREATE INDEX lambda_mapping_function ON lambda_mapping (account_id, function_arn, id);
+CREATE INDEX lambda_mapping_source ON lambda_mapping (account_id, source_arn, id);
+CREATE INDEX lambda_mapping_enabled ON lambda_mapping (enabled, id);
