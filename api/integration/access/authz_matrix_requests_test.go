@@ -99,6 +99,7 @@ func newFixture(t *testing.T, change func(*sim.Options)) *fixture {
 	f.addGroup()
 	f.addLifecyclePolicy()
 	f.addRetentionRule()
+	f.addFunction()
 	f.addAssociation()
 	f.addStack()
 	return f
@@ -151,6 +152,8 @@ func (f *fixture) requests(s service.Service) (all []request) {
 		f = f.forSSM()
 	case "cloudwatch":
 		f = f.forCloudWatch()
+	case "lambda":
+		return f.lambdaRequests(s)
 	case "rbin":
 		return f.rbinRequests()
 	case "tagging":

@@ -74,6 +74,7 @@ func (f *fixture) taggableARNs() []string {
 		root.Query("cloudwatch:ListDashboards").OK().Field("DashboardArn"),
 		own("dlm", "policy/"+root.REST("dlm", http.MethodGet, "/policies", "").OK().Field("PolicyId")),
 		own("rbin", "rule/"+v["RetentionRuleId"]), own("elasticloadbalancing", "loadbalancer/target"),
+		own("lambda", "function:target"), v["MappingArn"],
 		own("ssm", "document/target"), own("ssm", "association/"+v["ExecutionId"]),
 		v["LoadBalancerArn"], v["TargetGroupArn"], listener, v["RuleArn"],
 		strings.Replace(listener, ":listener/", ":listener-rule/", 1) + "/" + path.Base(listener),

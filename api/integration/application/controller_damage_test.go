@@ -49,6 +49,16 @@ var damagedRows = map[string]struct {
 		s.skip(8 * day)
 		s.expectRows("secretsmanager_secret", 0)
 	}},
+	"function code": {"lambda_code", ", size, expires", ", 1, 1", func(s *damageSite) {
+		const code = "UEsDBBQAAAAAAAAAIQAAAAAAAAAAAAAAAAABAAAAYVBLAQIUAxQAAAAAAAAAIQAAAAAAAAAAAAAAAAABAAAAAAAA" +
+			"AAAAAACAAQAAAABhUEsFBgAAAAABAAEALwAAAB8AAAAAAA==" // a ZIP file with one empty file
+		s.Root.REST("lambda", "POST", "/2018-10-31/layers/old/versions", `{"Content": {"ZipFile": "`+code+`"}}`).OK()
+		s.Root.REST("lambda", "DELETE", "/2018-10-31/layers/old/versions/1", "").OK()
+		s.skip(2 * day)
+		s.expectRows("lambda_code", 1)
+		s.skip(4 * day)
+		s.expectRows("lambda_code", 0)
+	}},
 	"KMS keys": {"kms_key", ", managed, due", ", 0, 1", func(s *damageSite) {
 		key := fmt.Sprintf(`{"KeyId": %q`, s.Root.JSON("kms:CreateKey", "{}").OK().Field("KeyId"))
 		s.Root.JSON("kms:ScheduleKeyDeletion", key+`, "PendingWindowInDays": 7}`).OK()
