@@ -49,8 +49,10 @@ func (s *server) saveEventConfig(
 	c.Retries = cmp.Or(in.MaximumRetryAttempts, c.Retries)
 	c.MaxAgeSeconds = cmp.Or(in.MaximumEventAgeInSeconds, c.MaxAgeSeconds)
 	given := query.Val(in.DestinationConfig)
-	success, failure := query.Val(query.Val(given.OnSuccess).Destination), query.Val(query.Val(given.OnFailure).Destination)
-	if err := cmp.Or(s.checkResultTarget(ctx, tx.Rx, t, success), s.checkResultTarget(ctx, tx.Rx, t, failure)); err != nil {
+	success := query.Val(query.Val(given.OnSuccess).Destination)
+	failure := query.Val(query.Val(given.OnFailure).Destination)
+	err := cmp.Or(s.checkResultTarget(ctx, tx.Rx, t, success), s.checkResultTarget(ctx, tx.Rx, t, failure))
+	if err != nil {
 		return err
 	}
 	if given.OnSuccess != nil {

@@ -25,7 +25,7 @@ const (
 
 const invalidContent = "InvalidRequestContentException"
 
-// A snapshot is the version that one call runs. Later updates do not change it, and its code stays for at least an hour.
+// A snapshot is the version that one call runs. Updates do not change it, and its code stays for at least an hour.
 type snapshot struct {
 	lambda.Version
 	function   lambda.Function

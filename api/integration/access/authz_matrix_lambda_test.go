@@ -55,8 +55,8 @@ func (f *fixture) lambdaRequest(action string) request {
 
 func (f *fixture) addFunction() {
 	f.values["LambdaRole"] = f.Root.Query("iam:CreateRole", "RoleName", "function", "AssumeRolePolicyDocument",
-		servicetest.Policy(`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}`),
-	).OK().Field("Arn")
+		servicetest.Policy(`"Effect": "Allow", "Action": "sts:AssumeRole",
+			"Principal": {"Service": "lambda.amazonaws.com"}`)).OK().Field("Arn")
 	f.Root.Query("iam:PutRolePolicy", "RoleName", "function", "PolicyName", "queues", "PolicyDocument",
 		servicetest.Policy(`"Effect": "Allow", "Action": "sqs:*", "Resource": "*"`)).OK()
 	f.Root.JSON("sqs:CreateQueue", `{"QueueName": "mapped"}`).OK()

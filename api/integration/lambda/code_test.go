@@ -123,7 +123,8 @@ func TestAccountReturnsWithItsCodeButNoAccess(t *testing.T) {
 		name := item.Name{Noun: store.AccountItem.Noun, ID: s.Root.Account}
 		s.Must(backup.ExtractItem(ctx, s.config.Dir, saved.Path, backup.RestoreOptions{Item: name},
 			func(tmp, _ string) error {
-				s.operator(http.MethodPost, "/restores", admin.ItemRestore{Dir: filepath.Base(tmp), Noun: name.Noun, ID: name.ID})
+				s.operator(http.MethodPost, "/restores",
+					admin.ItemRestore{Dir: filepath.Base(tmp), Noun: name.Noun, ID: name.ID})
 				return nil
 			}))
 		time.Sleep(2 * time.Minute)

@@ -58,8 +58,7 @@ func TestFunctionsVersionsAndAliases(t *testing.T) {
 		fromS3 := &wire.UpdateFunctionCodeInput{FunctionName: f, S3Bucket: new("code"), S3Key: new("f.zip")}
 		s.send(fromS3).Fails(invalid, "Could not unzip")
 		fromS3.S3ObjectVersion = &object
-		send(s.Root.AddUser("no-s3", servicetest.Policy(`"Effect": "Allow", "Action": "lambda:*", "Resource": "*"`)), fromS3).
-			Fails(denied, "denied by S3")
+		send(s.Root.AddUser("no-s3", allow("lambda:*", "*")), fromS3).Fails(denied, "denied by S3")
 		s.send(fromS3).OK()
 		if s.latest(arn).Revision == first.Revision {
 			t.Error("new code has kept the revision")
@@ -75,7 +74,8 @@ func TestFunctionsVersionsAndAliases(t *testing.T) {
 		s.send(alias).OK(`{"2":0.5}`)
 		s.wantCode("f:live", zipOf("f"))
 		s.send(&wire.DeleteFunctionInput{FunctionName: new("f:2")}).Fails(conflict, "[live]")
-		s.send(&wire.UpdateAliasInput{FunctionName: f, Name: alias.Name, RoutingConfig: &wire.AliasRoutingConfiguration{}}).OK()
+		s.send(&wire.UpdateAliasInput{FunctionName: f, Name: alias.Name,
+			RoutingConfig: &wire.AliasRoutingConfiguration{}}).OK()
 		if got := s.send(&wire.DeleteFunctionInput{FunctionName: new("f:2")}).Status; got != http.StatusNoContent {
 			t.Errorf("DeleteFunction = %d", got)
 		}
@@ -140,7 +140,6 @@ func TestRefusals(t *testing.T) {
 		for want, change := range map[string]func(*request){
 			"no other runtimes":         func(in *request) { in.Runtime = new("java21") },
 			"PackageType":               func(in *request) { in.PackageType = new("Image") },
-			"SnapStart":                 func(in *request) { in.SnapStart = &wire.SnapStart{ApplyOn: new("PublishedVersions")} },
 			"LogFormat":                 func(in *request) { in.LoggingConfig = &wire.LoggingConfig{LogFormat: new("JSON")} },
 			"KMSKeyArn":                 func(in *request) { in.KMSKeyArn = new("arn:aws:kms:test-1:123456789012:key/k") },
 			"cannot be assumed":         func(in *request) { in.Role = &foreign },
@@ -151,6 +150,9 @@ func TestRefusals(t *testing.T) {
 			"less than or equal to 900": func(in *request) { in.Timeout = new(int64(901)) },
 			"native files for arm64": func(in *request) {
 				in.Architectures, in.Code.ZipFile = []string{"arm64"}, zipOf(armELF)
+			},
+			"SnapStart": func(in *request) {
+				in.SnapStart = &wire.SnapStart{ApplyOn: new("PublishedVersions")}
 			},
 			"SendMessage on SQS": func(in *request) {
 				in.DeadLetterConfig = &wire.DeadLetterConfig{TargetArn: new("arn:aws:sqs:test-1:" + s.Root.Account + ":q")}
@@ -199,7 +201,8 @@ func TestLargestCode(t *testing.T) {
 			Fails("RequestEntityTooLargeException", "Zipped size")
 		s.Root.REST("s3", http.MethodPut, "/code", "").OK()
 		s.Root.REST("s3", http.MethodPut, "/code/f.zip", string(larger)).OK()
-		s.send(&wire.UpdateFunctionCodeInput{FunctionName: in.FunctionName, S3Bucket: new("code"), S3Key: new("f.zip")}).OK()
+		s.send(&wire.UpdateFunctionCodeInput{FunctionName: in.FunctionName, S3Bucket: new("code"),
+			S3Key: new("f.zip")}).OK()
 		s.wantCode("f", larger)
 	})
 }

@@ -55,7 +55,8 @@ func addRole(c *servicetest.Client, name, trusted string) string {
 
 // attach gives the role one of AWS's policies for service roles.
 func (s *site) attach(policy string) {
-	s.Root.Query("iam:AttachRolePolicy", "RoleName", "run", "PolicyArn", "arn:aws:iam::aws:policy/service-role/"+policy).OK()
+	s.Root.Query("iam:AttachRolePolicy", "RoleName", "run",
+		"PolicyArn", "arn:aws:iam::aws:policy/service-role/"+policy).OK()
 }
 
 // send calls the action whose input is in.

@@ -44,7 +44,8 @@ func TestPermissions(t *testing.T) {
 		dryRun(s.Other, arn+":live").Fails(denied)
 		dryRun(s.Other.AddUser("nobody"), arn).Fails(denied)
 		send(s.Other, &wire.GetFunctionInput{FunctionName: &arn}).Fails(denied)
-		s.send(&wire.RemovePermissionInput{FunctionName: &arn, StatementId: new("other"), RevisionId: new("old")}).Fails(stale)
+		s.send(&wire.RemovePermissionInput{FunctionName: &arn, StatementId: new("other"), RevisionId: new("old")}).
+			Fails(stale)
 		s.send(&wire.RemovePermissionInput{FunctionName: &arn, StatementId: new("other")}).OK()
 		dryRun(s.Other, arn).Fails(denied)
 
