@@ -14,6 +14,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/api/lambda/wire"
+	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/backup/content"
@@ -88,9 +89,9 @@ func TestLayersOutliveTheirOwners(t *testing.T) {
 			s.send(&wire.DeleteLayerVersionInput{LayerName: new("own"), VersionNumber: &number}).OK()
 		}
 		s.send(&wire.ListLayerVersionsInput{LayerName: new("own")}).OK(`"LayerVersions":[]`)
-		s.wantFiles(5)
+		s.wantFiles(6) // with that of the refused function, which has yet to expire
 		s.deleteAccount("second")
-		s.wantFiles(4)
+		s.wantFiles(5)
 		s.send(&wire.UpdateFunctionConfigurationInput{FunctionName: &arn, Layers: in.Layers}).OK(own, shared)
 		v := s.latest(arn)
 		s.wantFile(v.Layers[0].Code, zipOf("own"))
@@ -106,9 +107,6 @@ func TestLayersOutliveTheirOwners(t *testing.T) {
 
 func TestAccountReturnsWithItsCodeButNoAccess(t *testing.T) {
 	inSite(t, func(s *site) {
-		if s.config.Database != "" {
-			t.Skip("the backup reads SQLite's files")
-		}
 		ctx, in := s.t.Context(), s.newFunction("f")
 		in.Code.ZipFile = zipOf(strings.Repeat("x", 200<<10)) // too large to be kept in the index
 		arn := s.send(in).OK().Field("FunctionArn")
@@ -136,5 +134,5 @@ func TestAccountReturnsWithItsCodeButNoAccess(t *testing.T) {
 			}
 			return err
 		}))
-	})
+	}, func(o *sim.Options) { o.Config.Database = "" }) // MakeFull reads SQLite's files
 }

@@ -51,7 +51,7 @@ func TestFunctionsVersionsAndAliases(t *testing.T) {
 			Fails(stale)
 		s.wantCode("f", zipOf("f"))
 		s.Root.REST("s3", http.MethodPut, "/code", "").OK()
-		s.Root.REST("s3", http.MethodPut, "/code?versioning",
+		s.Root.REST("s3", http.MethodPut, "/code?versioning=",
 			"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>").OK()
 		object := s.Root.REST("s3", http.MethodPut, "/code/f.zip", string(zipOf("new"))).OK().Header.Get("X-Amz-Version-Id")
 		s.Root.REST("s3", http.MethodPut, "/code/f.zip", "no archive").OK()

@@ -4,6 +4,8 @@ package lambda
 import (
 	"archive/zip"
 	"bytes"
+	"cmp"
+	"context"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -14,6 +16,8 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/roles/config"
 	"eucad/roles/sim"
+	"eucad/store"
+	"eucad/store/cloud"
 	"eucad/store/schema"
 )
 
@@ -25,7 +29,7 @@ const (
 	stale    = "PreconditionFailedException"
 )
 
-// A site is a cloud in virtual time. Root has a role that trusts Lambda, and may do nothing.
+// A site is a cloud in virtual time. Root has the default quotas, and a role without permissions that trusts Lambda.
 type site struct {
 	*servicetest.Site
 	t      *testing.T
@@ -33,11 +37,16 @@ type site struct {
 	role   string
 }
 
-func inSite(t *testing.T, test func(*site)) {
+func inSite(t *testing.T, test func(*site), change ...func(*sim.Options)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{t: t}
-		s.Site = servicetest.New(t, func(o *sim.Options) { s.config = o.Config })
+		s.Site = servicetest.New(t, append(change, func(o *sim.Options) { s.config = o.Config })...)
+		s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
+			a, _, err := store.Accounts.Find(ctx, tx, s.Root.Account)
+			a.Limits = cloud.Limits{}
+			return cmp.Or(err, store.Accounts.Put(ctx, tx, a))
+		}))
 		s.role = addRole(s.Root, "run", "lambda.amazonaws.com")
 		test(s)
 		if s.config.Database == "" {

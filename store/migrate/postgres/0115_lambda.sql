@@ -68,11 +68,11 @@ CREATE INDEX lambda_event_config_account ON lambda_event_config (account_id, id)
 CREATE TABLE lambda_url (
   id text COLLATE "C" PRIMARY KEY,
   account_id text COLLATE "C" NOT NULL,
-  url_id text COLLATE "C" NOT NULL,
+  label text COLLATE "C" NOT NULL,
   body text COLLATE "C" NOT NULL
 );
 CREATE INDEX lambda_url_account ON lambda_url (account_id, id);
-CREATE UNIQUE INDEX lambda_url_id ON lambda_url (url_id);
+CREATE UNIQUE INDEX lambda_url_label ON lambda_url (label);
 
 CREATE TABLE lambda_mapping (
   id text COLLATE "C" PRIMARY KEY,

@@ -23,11 +23,11 @@ type CORS struct {
 	MaxAge                                                  *int64
 }
 
-// URLs is their table, by ARN. Its column url_id has the ID, and a unique index.
+// URLs is their table, by ARN. Its column label has the ID, and a unique index.
 var URLs = store.NewTable(
 	store.Noun{Kind: "lambda_url", NotForHosts: notForHosts, NotLimited: "a function or alias has at most one"},
 	func(u *URL) (id, account string) { return u.ARN, u.AccountID },
-	store.Column[URL]{Name: "url_id", Value: func(u *URL) any { return u.ID }},
+	store.Column[URL]{Name: "label", Value: func(u *URL) any { return u.ID }},
 )
 
 // Target returns the ARN that the URL calls, and whose policy applies.
