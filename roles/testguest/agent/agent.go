@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
+	"eucad/net/dhcp/dhclient"
 	"eucad/roles/testguest"
 )
 
@@ -54,7 +55,7 @@ func boot(drivers []os.DirEntry) error {
 type agent struct {
 	bootID  string
 	bootErr error
-	lease   lease
+	lease   dhclient.Lease
 }
 
 func (a *agent) perform(req testguest.Request) (resp testguest.Response, err error) {
@@ -64,18 +65,18 @@ func (a *agent) perform(req testguest.Request) (resp testguest.Response, err err
 	case testguest.Hello:
 		return testguest.Response{Text: a.bootID}, a.bootErr
 	case testguest.Configure:
-		if a.lease, err = retry(ctx, configure); err == nil {
+		if a.lease, err = retry(ctx, dhclient.Configure); err == nil {
 			err = serveFetch(a.bootID)
 		}
-		resp.Size = a.lease.mtu
+		resp.Size = a.lease.MTU
 	case testguest.Metadata:
 		resp.Text, err = retry(ctx, func(ctx context.Context) (string, error) { return metadata(ctx, req.Text) })
 	case testguest.Resolve:
-		resp.Text, err = retry(ctx, func(ctx context.Context) (string, error) { return a.lease.resolve(ctx, req.Text) })
+		resp.Text, err = retry(ctx, func(ctx context.Context) (string, error) { return a.resolve(ctx, req.Text) })
 	case testguest.Write, testguest.Verify:
 		err = useDisk(ctx, req)
 	case testguest.Ping:
-		resp.Size, err = pathMTU(req.Addr, a.lease.mtu, req.Timeout)
+		resp.Size, err = pathMTU(req.Addr, a.lease.MTU, req.Timeout)
 	case testguest.Connect:
 		err = testguest.Fetch(ctx, req.Addr, req.Text)
 	default:

@@ -8,76 +8,19 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"time"
 
-	"github.com/insomniacslk/dhcp/dhcpv4"
-	"github.com/insomniacslk/dhcp/dhcpv4/nclient4"
 	"github.com/miekg/dns"
 
-	"eucad/net/link"
 	"eucad/roles/testguest"
 )
 
-const device = "eth0"
-
-// A lease is what DHCP has told the guest.
-type lease struct {
-	address          netip.Prefix
-	router, resolver netip.Addr
-	mtu              int
-}
-
-func configure(ctx context.Context) (l lease, err error) {
-	here, err := link.Here()
-	if err != nil {
-		return l, err
+func (a *agent) resolve(ctx context.Context, name string) (string, error) {
+	if len(a.lease.Resolvers) == 0 {
+		return "", errors.New("the guest's DHCP lease names no resolver")
 	}
-	defer here.Close()
-	links, err := here.Dial()
-	if err != nil {
-		return l, err
-	}
-	defer links.Close()
-	d, ok, err := links.Device(device)
-	if err != nil || !ok {
-		return l, errors.Join(errors.New("the guest has no network interface"), err)
-	}
-	if err := links.Up(d.Index, 0); err != nil {
-		return l, err
-	}
-	if l, err = requestLease(ctx); err != nil {
-		return l, fmt.Errorf("the guest got no DHCP lease: %w", err)
-	}
-	return l, errors.Join(links.Up(d.Index, l.mtu), links.AddAddress(d.Index, l.address), links.PutRoute(
-		link.Route{Dest: netip.PrefixFrom(netip.IPv4Unspecified(), 0), Via: l.router, Device: d.Index, OnLink: true}))
-}
-
-func requestLease(ctx context.Context) (lease, error) {
-	client, err := nclient4.New(device, nclient4.WithTimeout(time.Second))
-	if err != nil {
-		return lease{}, err
-	}
-	defer client.Close()
-	got, err := client.Request(ctx, dhcpv4.WithRequestedOptions(dhcpv4.OptionInterfaceMTU))
-	if err != nil {
-		return lease{}, err
-	}
-	mtu, err := dhcpv4.GetUint16(dhcpv4.OptionInterfaceMTU, got.ACK.Options)
-	bits, _ := got.ACK.SubnetMask().Size()
-	return lease{address: netip.PrefixFrom(first(got.ACK.YourIPAddr), bits), mtu: int(mtu),
-		router: first(got.ACK.Router()...), resolver: first(got.ACK.DNS()...)}, err
-}
-
-func first(list ...net.IP) (a netip.Addr) {
-	if len(list) > 0 {
-		a, _ = netip.AddrFromSlice(list[0].To4())
-	}
-	return a
-}
-
-func (l lease) resolve(ctx context.Context, name string) (string, error) {
+	resolver := a.lease.Resolvers[0]
 	question := new(dns.Msg).SetQuestion(dns.Fqdn(name), dns.TypeA)
-	reply, err := dns.ExchangeContext(ctx, question, netip.AddrPortFrom(l.resolver, 53).String())
+	reply, err := dns.ExchangeContext(ctx, question, netip.AddrPortFrom(resolver, 53).String())
 	if err != nil {
 		return "", err
 	}
@@ -86,7 +29,7 @@ func (l lease) resolve(ctx context.Context, name string) (string, error) {
 			return a.A.String(), nil
 		}
 	}
-	return "", fmt.Errorf("the resolver %s has no address of %s (%s)", l.resolver, name, dns.RcodeToString[reply.Rcode])
+	return "", fmt.Errorf("the resolver %s has no address of %s (%s)", resolver, name, dns.RcodeToString[reply.Rcode])
 }
 
 // metadata reads a path with IMDSv2.
