@@ -13,7 +13,8 @@ import (
 const (
 	// Every package may import the leaves.
 	leaves = "store/base|store/cloud/uefi|store/sql/rowjson|" +
-		"hyper/(attach|selinux)|net/(balancer$|balancer/stats|dns/(hosted|record)|guard|outbound|sockbuf|splice|stale)"
+		"hyper/(attach|control|selinux)|" +
+		"net/(balancer$|balancer/stats|dns/(hosted|record)|guard|outbound|sockbuf|splice|stale)"
 
 	// The store's engine, and what it may import.
 	engine = "store$|store/(sql|cloud)"
@@ -40,6 +41,7 @@ var rules = []struct{ pkg, may, why string }{
 		"modules own their rules for restores"},
 	{"hyper|net", "OWN", "hypervisors and networks know neither each other nor their users"},
 	{pipeline, pipeline + "|store$|store/cloud", "the pipeline knows no service"},
+	{"api/lambda/worker", "OWN", "it runs inside a guest"},
 	{"api/(admin|console)", "api|store", "they cover all services, but know no host"},
 	{"api/autoscaling", "OWN|" + pipeline + "|api/([^/]+/wire|delivery|ec2/(action|fleet|instance|template))|store",
 		"groups launch as fleets do, in their own transactions"},
@@ -50,9 +52,10 @@ var rules = []struct{ pkg, may, why string }{
 		"a service reaches another through service.Call"},
 	{"roles/frontend/localdisk", "roles/(loop|node|peer)|store|hyper$|hyper/disk",
 		"it has both ends of a disk's migration"},
-	{"roles/testguest", "OWN|hyper/disk|net/link", "it runs inside a guest"},
+	{"roles/testguest", "OWN|hyper/disk|net/dhcp/dhclient", "it runs inside a guest"},
+	{"roles/supervisor", "OWN|api/lambda/worker|net/dhcp/dhclient", "it runs inside a guest"},
 	{"roles/frontend",
-		"OWN|roles/(config|loop|peer|plan|support|testguest|command/catalog)|" +
+		"OWN|roles/(config|loop|peer|plan|supervisor$|support|testguest|command/catalog)|" +
 			"api|store|hyper$|hyper/disk|net/fabric",
 		"hosts are peers of the front end"},
 	{"roles/[^/]+", "OWN|roles/(loop|peer|plan|node/lend)|store/(block|cloud$|cloud/(authority|place))|hyper$|net/fabric",

@@ -5,6 +5,7 @@ import (
 	"eucad/net/keeper"
 	"eucad/roles/command"
 	"eucad/roles/host"
+	supervisor "eucad/roles/supervisor/agent"
 	"eucad/roles/testguest/agent"
 )
 
@@ -20,10 +21,11 @@ func Add(p command.Program) command.Program {
 	return p
 }
 
-// RunWorker does not return if this process is a load balancer's worker, the keeper of sockets or a test guest's init.
+// RunWorker does not return if this process is a load balancer's worker, the keeper of sockets or a guest's init.
 // They need none of the command line's tables.
 func RunWorker() {
 	worker.Main()
 	keeper.Main(host.Claimed)
 	agent.Main()
+	supervisor.Main()
 }
