@@ -63,18 +63,19 @@ func (rx Rx) SuspendedAccounts(ctx context.Context) ([]cloud.Account, error) {
 	return Accounts.Query(ctx, rx, accountsSuspended)
 }
 
-// AccountPage returns some accounts in the order of their IDs, and the number of all.
+// AccountPage returns some tenants in the order of their IDs, and the number of all.
 func (rx Rx) AccountPage(ctx context.Context, skip, limit int) (page []cloud.Account, total int, err error) {
-	if err := rx.c.queryRow(ctx, `SELECT COUNT(*) FROM account`).Scan(&total); err != nil {
+	if err := rx.c.queryRow(ctx, `SELECT COUNT(*) FROM account WHERE NOT `+isCompanion).Scan(&total); err != nil {
 		return nil, 0, err
 	}
-	page, err = Accounts.Query(ctx, rx, `SELECT body FROM account ORDER BY id LIMIT ? OFFSET ?`, limit, skip)
+	page, err = Accounts.Query(ctx, rx, `SELECT body FROM account WHERE NOT `+isCompanion+` ORDER BY id LIMIT ? OFFSET ?`,
+		limit, skip)
 	return page, total, err
 }
 
-// AccountNames returns the names of all accounts, sorted.
+// AccountNames returns the names of all tenants, sorted.
 func (rx Rx) AccountNames(ctx context.Context) ([]string, error) {
-	return rx.texts(ctx, `SELECT name FROM account ORDER BY name`)
+	return rx.texts(ctx, `SELECT name FROM account WHERE NOT `+isCompanion+` ORDER BY name`)
 }
 
 // AddAccount makes an account with a fresh id. The name must be free.
@@ -169,6 +170,9 @@ func (tx Tx) CloseAccount(ctx context.Context, a *cloud.Account) error {
 				return err
 			}
 		}
+	}
+	if err := tx.closeCompanion(ctx, a); err != nil {
+		return err
 	}
 	a.Move(cloud.AccountDeleting, tx.now)
 	return Accounts.Put(ctx, tx, *a)

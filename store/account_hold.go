@@ -39,7 +39,7 @@ func (r *Restoration) holdAccounts(ctx context.Context) error {
 			return err
 		}
 	}
-	all, err := Accounts.All(ctx, r)
+	all, err := r.Tenants(ctx) // a companion has nothing that a hold could protect
 	if err != nil {
 		return err
 	}

@@ -79,13 +79,13 @@ func findChangedAccounts(ctx context.Context, r *Restoration) error {
 		if err := readPairs(c, newest, markAllQuery); err != nil {
 			return err
 		}
-		return readPairs(c, accounts, `SELECT id, id FROM account`)
+		return readPairs(c, accounts, `SELECT id, id FROM account WHERE NOT `+isCompanion)
 	}) && restored[markedSince] == newest[markedSince]
 	r.report.Blind = r.IndexRewound || r.Records == RewoundRecords && !(known && r.Last)
 	if r.changed = map[string]bool{}; !known {
 		return nil
 	}
-	ids, err := r.texts(ctx, `SELECT id FROM account`)
+	ids, err := r.texts(ctx, `SELECT id FROM account WHERE NOT `+isCompanion)
 	for _, id := range append(ids, "") {
 		deleted := id != "" && accounts[id] == ""
 		r.changed[id] = deleted || restored[markSetting+id] != newest[markSetting+id]

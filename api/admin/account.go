@@ -60,7 +60,7 @@ func (s *Server) listAccounts(r *http.Request) ([]Account, error) {
 	ctx := r.Context()
 	var out []Account
 	err := s.DB.Read(ctx, func(rx store.Rx) error {
-		all, err := store.Accounts.All(ctx, rx)
+		all, err := rx.Tenants(ctx)
 		if err != nil {
 			return err
 		}
@@ -139,6 +139,10 @@ func find(ctx context.Context, rx store.Rx, name string) (cloud.Account, error) 
 	}
 	if err == nil && !ok {
 		err = cloud.Faultf(cloud.NoSuchEntity, "There is no account %q; see eucad account list.", name)
+	}
+	if err == nil && a.Tenant != "" {
+		err = cloud.Faultf("InvalidParameterValue", "%s only owns the service guests of the account %s, and follows it. "+
+			"Name that account instead.", a.Name, a.Tenant)
 	}
 	return a, err
 }

@@ -39,7 +39,7 @@ func listImages(ctx context.Context, rx store.Rx, ofAccounts bool) (_ []Publishe
 	var images []cloud.Image
 	if ofAccounts {
 		images, err = ec2.Images.All(ctx, rx)
-		images = slices.DeleteFunc(images, func(m cloud.Image) bool { return m.Recycled != nil })
+		images = slices.DeleteFunc(images, func(m cloud.Image) bool { return m.Recycled != nil || m.OfPack() })
 	} else {
 		images, err = ec2.PublishedImages(ctx, rx)
 	}

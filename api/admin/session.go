@@ -65,7 +65,7 @@ func (s *Server) revokeSessions(r *http.Request) (out Revocation, err error) {
 // listWork returns the Work of a Revocation.
 func (s *Server) listWork(ctx context.Context, rx store.Rx, revoked string) ([]Work, error) {
 	stopped, running := []Work{}, []Work{}
-	accounts, err := store.Accounts.All(ctx, rx)
+	accounts, err := rx.Tenants(ctx)
 	for _, a := range accounts {
 		found, err := s.workOf(ctx, rx, a.ID)
 		if err != nil {

@@ -16,8 +16,20 @@ func Host(ctx context.Context) (host string, secure bool) {
 	return callOf(ctx).host, callOf(ctx).secure
 }
 
+type traceKey struct{}
+
+// WithTraceHeader gives a TraceHeader to the calls that are made with Call.
+func WithTraceHeader(ctx context.Context, header string) context.Context {
+	return context.WithValue(ctx, traceKey{}, header)
+}
+
 // TraceHeader returns the header that tracing libraries add to a request, or "".
-func TraceHeader(ctx context.Context) string { return callOf(ctx).exchange.Header("X-Amzn-Trace-Id") }
+func TraceHeader(ctx context.Context) string {
+	if header, ok := ctx.Value(traceKey{}).(string); ok {
+		return header
+	}
+	return callOf(ctx).exchange.Header("X-Amzn-Trace-Id")
+}
 
 // Violation returns the service's Fault for a constraint that AWS's model does not state. rule follows "Member must".
 func Violation(ctx context.Context, member, rule string, args ...any) error {

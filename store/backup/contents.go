@@ -86,7 +86,7 @@ func listRows(ctx context.Context, rx store.Rx) (all []Listed, _ error) {
 				shown = v.Type != cloud.InstanceStore && (!v.Hidden() || v.Recycled != nil)
 			case ec2.Instances:
 				i, _, _ := ec2.Instances.Find(ctx, rx, e.ID)
-				if shown = !i.Ending(); len(i.Volumes) > 0 {
+				if shown = !i.Ending() && i.Service == nil; len(i.Volumes) > 0 {
 					e.Data = newest[i.Volumes[0].VolumeID].Created
 				}
 			case ec2.Snapshots:

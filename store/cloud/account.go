@@ -12,6 +12,8 @@ type Account struct {
 	Created time.Time
 	Limits  Limits `json:",omitzero"`
 
+	Tenant string `json:",omitempty"` // of a companion: the account whose service guests it owns
+
 	Metadata MetadataDefaults `json:",omitzero"` // of instances whose launch says nothing of it
 
 	EncryptVolumes bool   `json:",omitempty"` // that are new, whatever a request says

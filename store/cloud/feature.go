@@ -14,6 +14,7 @@ const (
 	FeatureAWSNames // all nodes need it once a VPC uses it
 	FeatureHardware // see Instance.HasSpecialHardware
 	FeatureNested
+	FeatureServiceGuests
 )
 
 // featureNames are in the order of the constants.
@@ -24,6 +25,7 @@ var featureNames = []string{
 	"AWS's host names",
 	"emulated devices (Windows, SATA or CD-ROM)",
 	"nested virtualization",
+	"service guests (Lambda)",
 }
 
 // AllFeatures returns those that this release knows.
@@ -53,5 +55,6 @@ func (i *Instance) Needs() Features {
 		FeatureHibernation.If(i.Hibernation.Configured) |
 		FeatureHardware.If(i.HasSpecialHardware()) |
 		FeatureNested.If(i.Nested()) |
+		FeatureServiceGuests.If(i.Service != nil) |
 		FeatureSecureBoot.If(i.SecureBoot)
 }

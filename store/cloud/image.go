@@ -2,6 +2,7 @@ package cloud
 
 import (
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -65,7 +66,15 @@ type Image struct {
 	ProtectedUntil time.Time `json:",omitzero"`
 
 	Recycled *Recycled `json:",omitempty"` // set while it is in the Recycle Bin
+
+	Pack *Pack `json:",omitempty"` // if it is the file system of one
 }
+
+// PackFilePrefix begins the names of the images that are files of packs. No other image can have it.
+const PackFilePrefix = "pack:"
+
+// OfPack reports whether the image is a file of a pack.
+func (m *Image) OfPack() bool { return strings.HasPrefix(m.Name, PackFilePrefix) }
 
 // States of an image, in EC2's words.
 const (

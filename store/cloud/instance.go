@@ -88,6 +88,8 @@ type Instance struct {
 	// it ends, and can't be stopped.
 	InstanceStore bool `json:",omitempty"`
 
+	Service *ServiceGuest `json:",omitempty"` // nil for a tenant's own instance
+
 	VpcID          string
 	SubnetID       string
 	Zone           string

@@ -22,7 +22,7 @@ type Interface struct {
 	PrimaryIPv6       bool         `json:",omitempty"` // the first of IPv6 is the primary one, and stays
 	Groups            []string     // security group ids
 	NoSourceDestCheck bool         `json:",omitempty"`
-	Manager           string       `json:",omitempty"` // the NAT gateway, VPC endpoint or load balancer that owns it
+	Manager           string       `json:",omitempty"` // the gateway, endpoint, balancer or service guest that owns it
 
 	Prefixes   []netip.Prefix `json:",omitempty"` // delegated to it: /28 of IPv4, /80 of IPv6
 	LinkLocal  netip.Addr     `json:",omitzero"`  // of LinkLocalRange, in place of PrivateIP

@@ -28,6 +28,7 @@ type Quota struct {
 const (
 	QuotaVCPUs              = "vcpus"
 	QuotaSpotVCPUs          = "spot-vcpus"
+	QuotaServiceVCPUs       = "service-vcpus"
 	QuotaDevices            = "devices"
 	QuotaSpotDevices        = "spot-devices"
 	QuotaHosts              = "dedicated-hosts"
@@ -90,6 +91,9 @@ var quotas = []Quota{
 		"account", 0, "VcpuLimitExceeded"},
 	{QuotaSpotVCPUs, "ec2", "L-34B43A08", "All Standard (A, C, D, H, I, M, R, T, Z) Spot Instance Requests", 5,
 		"Spot vCPUs", "account", 0, "MaxSpotInstanceCountExceeded"},
+	// As on AWS, functions leave the quota of instances alone. Otherwise a stack that fills that could not be deleted.
+	{QuotaServiceVCPUs, "", "", "vCPUs of the guests that run functions", 8, "vCPUs of service guests", "account", 0,
+		"VcpuLimitExceeded"},
 	// EC2 limits the vCPUs of its accelerated families instead, also to 0 at first.
 	{QuotaDevices, "", "", "GPUs and other PCI devices of On-Demand instances", 0, "PCI devices", "account", 0,
 		"VcpuLimitExceeded"},
@@ -187,6 +191,7 @@ var quotas = []Quota{
 // buckets is counted there.
 func (q *Quota) Counted() bool {
 	return q.Per == "account" && q.Kind != QuotaStoreMiB && q.Kind != QuotaStoreWrites && q.Kind != QuotaStoreShare &&
+		q.Kind != QuotaServiceVCPUs &&
 		!slices.Contains([]string{QuotaRequests, QuotaBuckets, QuotaObjects, QuotaDiskShare, QuotaDatabaseShare}, q.Kind)
 }
 

@@ -54,13 +54,7 @@ func launchFleet(ctx context.Context, tx store.Tx) (place.Fleet, error) {
 	if err != nil || !targeted {
 		return fleet, err
 	}
-	if at, ok := fleet.ByName(string(target)); ok && fleet[at].Node.Cordoned {
-		open := *fleet[at].Node
-		open.Cordoned = false
-		fleet = slices.Clone(fleet)
-		fleet[at] = place.NewCandidate(&open, fleet[at].Use, fleet[at].Turn)
-	}
-	return fleet, nil
+	return fleet.Opened(string(target)), nil
 }
 
 // place finds the subnet in whose zone the most instances fit, up to l.max,

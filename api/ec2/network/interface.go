@@ -144,7 +144,7 @@ func wireAttachment(n *cloud.Interface) *wire.NetworkInterfaceAttachment {
 	if owner == "" {
 		return nil
 	}
-	return &wire.NetworkInterfaceAttachment{AttachmentId: &n.AttachmentID, InstanceId: action.Opt(n.InstanceID),
+	return &wire.NetworkInterfaceAttachment{AttachmentId: &n.AttachmentID, InstanceId: action.Opt(shownInstance(n)),
 		InstanceOwnerId: &owner, DeviceIndex: &n.DeviceIndex, NetworkCardIndex: new(int64(0)),
 		Status: new("attached"), AttachTime: &n.Attached, DeleteOnTermination: &n.DeleteOnTermination}
 }
@@ -257,7 +257,7 @@ func (s *Server) nicFilters() query.Fields[action.Tagged[NIC]] {
 			return strconv.FormatBool(n.DeleteOnTermination)
 		}),
 		"attachment.device-index":      attached(func(n *NIC) string { return strconv.FormatInt(n.DeviceIndex, 10) }),
-		"attachment.instance-id":       attached(func(n *NIC) string { return n.InstanceID }),
+		"attachment.instance-id":       attached(func(n *NIC) string { return shownInstance(&n.Interface) }),
 		"attachment.instance-owner-id": attached(func(n *NIC) string { return attachmentOwner(&n.Interface) }),
 		"attachment.nat-gateway-id":    none,
 		"attachment.status":            action.Field(attachmentStatus),

@@ -25,6 +25,8 @@ func (n *NIC) kind() string {
 		return "vpc_endpoint"
 	case n.Balancer.Kind == string(balancer.Network):
 		return "network_load_balancer"
+	case n.OfServiceGuest():
+		return "lambda"
 	case n.Manager != "" && !n.OfBalancer():
 		return "nat_gateway"
 	}
@@ -69,10 +71,18 @@ func AddressOwner(a *cloud.Address) string {
 	return a.AccountID
 }
 
+// shownInstance returns the instance that has an interface, unless that is hidden from its owner.
+func shownInstance(n *cloud.Interface) string {
+	if n.OfServiceGuest() {
+		return ""
+	}
+	return n.InstanceID
+}
+
 // attachmentOwner returns who has attached an interface, or "". Terraform finds those of load balancers by it.
 func attachmentOwner(n *cloud.Interface) string {
 	switch {
-	case n.Balancer.Kind == string(balancer.Network):
+	case n.Balancer.Kind == string(balancer.Network), n.OfServiceGuest():
 		return "amazon-aws"
 	case n.OfBalancer():
 		return elbRequester

@@ -156,6 +156,17 @@ func (f Fleet) Without(strays []cloud.Stray) Fleet {
 	})
 }
 
+// Opened returns the nodes, with one of them as if it were not cordoned.
+func (f Fleet) Opened(node string) Fleet {
+	if at, ok := f.ByName(node); ok && f[at].Node.Cordoned {
+		open := *f[at].Node
+		open.Cordoned = false
+		f = slices.Clone(f)
+		f[at] = NewCandidate(&open, f[at].Use, f[at].Turn)
+	}
+	return f
+}
+
 // Place returns the node for an instance: the one that p picks of those that
 // may have it. A policy that fails gives way to the default one, which the
 // choice tells. When nothing fits Place returns InsufficientInstanceCapacity,

@@ -66,9 +66,10 @@ func InterfacesOfInstances(ctx context.Context, rx store.Rx, ids []string) ([]cl
 }
 
 // EachInstanceOwner calls visit with the account and zone of those of the instances that exist. It decodes no row.
+// A service guest counts as its tenant's.
 func EachInstanceOwner(ctx context.Context, rx store.Rx, ids []string, visit func(id, account, zone string)) error {
-	rows, err := rx.Query(ctx, `SELECT id, account_id, body ->> 'Zone' FROM instance WHERE id `+store.InList,
-		store.List(ids))
+	rows, err := rx.Query(ctx, `SELECT id, COALESCE(body ->> '$.Service.Tenant', account_id), body ->> 'Zone'
+		FROM instance WHERE id `+store.InList, store.List(ids))
 	if err != nil {
 		return err
 	}

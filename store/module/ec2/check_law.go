@@ -90,7 +90,7 @@ var laws = []law{
 		(SELECT 1 FROM interface n WHERE n.id = g.body ->> '$.InterfaceID' AND n.body ->> '$.Manager' = g.id)`,
 	`SELECT 'the interface ' || n.id || ' is managed by ' || (n.body ->> '$.Manager') || ', which does not exist'
 		FROM interface n
-		WHERE n.body ->> '$.Manager' <> '' AND n.body ->> '$.Balancer.Kind' IS NULL AND NOT EXISTS
+		WHERE n.body ->> '$.Manager' <> '' AND n.body ->> '$.Balancer.Kind' IS NULL AND n.instance_id = '' AND NOT EXISTS
 		(SELECT 1 FROM nat_gateway g WHERE g.id = n.body ->> '$.Manager' AND g.vpc_id = n.vpc_id) AND NOT EXISTS
 		(SELECT 1 FROM vpc_endpoint e WHERE e.id = n.body ->> '$.Manager' AND e.vpc_id = n.vpc_id)`,
 	`SELECT 'the VPC endpoint ' || e.id || ' is missing its interface ' || i.value

@@ -42,6 +42,7 @@ var Module = store.Module{
 	TagChanged:    tagChanged,
 	CloseAccount:  cancelReservations,
 	DeleteAccount: deleteAccount,
+	Suspended:     followTenant,
 	MeterAll:      meterSpotPrices,
 	Migrations:    migrations,
 	SealPlaintext: sealPlaintext,

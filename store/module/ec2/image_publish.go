@@ -8,13 +8,6 @@ import (
 	"eucad/store/cloud"
 )
 
-var imagesPublished = Images.Where("account_id = ''")
-
-// PublishedImages returns the images that the operator published under a vendor's id.
-func PublishedImages(ctx context.Context, rx store.Rx) ([]cloud.Image, error) {
-	return Images.Query(ctx, rx, imagesPublished)
-}
-
 // CheckImport is CheckImage for an image whose id and vendor the operator may have chosen.
 func CheckImport(ctx context.Context, rx store.Rx, m *cloud.Image) error {
 	if m.ID != "" {

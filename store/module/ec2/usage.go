@@ -33,6 +33,9 @@ func meterSpotPrices(ctx context.Context, tx store.Tx) error {
 }
 
 func instanceHolds(i *cloud.Instance) usage.Event {
+	if i.Service != nil { // its tenant pays for the service instead
+		return usage.Event{}
+	}
 	e := usage.Event{Health: instanceHealth(i)}
 	if i.State == cloud.Terminated {
 		return e

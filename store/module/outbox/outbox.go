@@ -43,6 +43,8 @@ type Event struct {
 
 	Time time.Time // zero for the transaction's
 	Rule string    `json:",omitempty"` // the ARN of the rule whose schedule this is
+
+	TraceHeader string `json:",omitempty"` // of the request that has caused it
 }
 
 // A Message goes to one queue or topic. Those of one source reach a target in order.
@@ -56,6 +58,8 @@ type Message struct {
 	Body      string
 	Note      string `json:",omitempty"` // for the source's own observer of the result
 	Unordered bool   `json:",omitempty"` // it may overtake others, which is faster
+
+	TraceHeader string `json:",omitempty"` // of the request that has caused it
 
 	Origin *cloud.Origin `json:",omitempty"` // who passed the role
 }

@@ -1,0 +1,56 @@
+package cloud
+
+import (
+	"time"
+)
+
+// A ServiceGuest is what makes an instance one that eucad runs for a service. It belongs to its tenant's companion
+// account, boots from packs, and has only a scratch disk, so it is replaced rather than moved or recovered.
+type ServiceGuest struct {
+	Tenant   string // the account that it works for
+	Service  string // "lambda"
+	Resource string `json:",omitempty"` // the ARN of what it serves; "" while it is a spare
+
+	Pack  string        `json:",omitempty"` // its runtime; "" if it needs only BasePack
+	Disks []ServiceDisk `json:",omitempty"`
+}
+
+// ServiceGuestType is the instance type of all service guests, whatever their size.
+const ServiceGuestType = "service"
+
+// A ServiceDisk is a read-only disk of a service guest.
+type ServiceDisk struct {
+	Serial string // by which the guest finds it
+	Hash   string
+}
+
+// The packs that every service guest has. Only the front end makes SupervisorPack, of its own binary.
+const (
+	BasePack       = "base"
+	SupervisorPack = "supervisor"
+)
+
+// A Pack is read-only software for service guests. Its files are images that no account can see.
+type Pack struct {
+	Name    string // "python3.13"
+	Version string // "3.13.5"
+	Built   time.Time
+
+	Image          PackFile // a file system
+	Kernel, Initrd PackFile `json:",omitzero"` // of BasePack
+}
+
+// A PackFile is one of the files of a Pack.
+type PackFile struct {
+	Hash      string
+	SizeBytes int64
+}
+
+// companionSuffix has a character that no tenant's name can have.
+const companionSuffix = "+services"
+
+// CompanionName returns the name of the account that owns a tenant's service guests.
+func CompanionName(tenant string) string { return tenant + companionSuffix }
+
+// OfServiceGuest reports whether the interface is a tenant's, and attached to a guest of its companion.
+func (n *Interface) OfServiceGuest() bool { return n.Manager != "" && n.InstanceID != "" }
