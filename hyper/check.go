@@ -36,7 +36,7 @@ func (m Machine) Check() error {
 	if !slices.Contains([]Power{On, Off, Cut}, m.Power) {
 		return fmt.Errorf("machine %s: unknown power state %q", m.ID, m.Power)
 	}
-	for _, path := range []string{m.Kernel, m.Initrd} {
+	for _, path := range m.SharedFiles() {
 		if path != "" && !filepath.IsAbs(path) {
 			return fmt.Errorf("machine %s: path %q is not absolute", m.ID, path)
 		}

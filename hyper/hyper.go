@@ -95,6 +95,8 @@ type Machine struct {
 
 	Hardware Hardware `json:",omitzero"`
 
+	Service *Service `json:",omitempty"` // nil for a tenant's own instance
+
 	// Paravirtual says that its system is made for Xen, and boots without a PC's firmware.
 	Paravirtual bool `json:",omitempty"`
 
@@ -195,6 +197,8 @@ type Status struct {
 	// Volumes are the ids of the disks that it was last given of a volume server; List tells them.
 	Volumes []string
 
+	Service bool // its Machine has one; List tells it
+
 	CPU *cpumodel.CPU // drivers leave it nil; see CPUReporter
 }
 
@@ -266,7 +270,7 @@ type Driver interface {
 	// pressed before, so that a display that sleeps shows something.
 	Screenshot(ctx context.Context, id string, wake bool) (image.Image, error)
 
-	// Attach connects to attach.Serial or attach.Screen of a running guest, or fails with
+	// Attach connects to a port of package attach of a running guest, or fails with
 	// attach.ErrNotRunning or an attach.Refusal. The stream ends when it is closed, with ctx,
 	// and when the guest stops or is sent away. A guest never waits for the reader: serial
 	// output that is not read in time is dropped, though Console has it. A new serial stream

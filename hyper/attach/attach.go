@@ -11,6 +11,8 @@ import "errors"
 const (
 	Serial = "serial" // raw bytes of the first serial port
 	Screen = "screen" // RFB (RFC 6143) without authentication; the server speaks first
+
+	Control = "control" // of a service guest; see package control
 )
 
 // A Refusal is in the chain of an error that another try would meet again. Its text is a lower-case phrase that
@@ -32,9 +34,9 @@ func Permanent(err error) bool {
 	return ok
 }
 
-// CheckPort refuses a port that is neither Serial nor Screen.
+// CheckPort refuses an unknown port.
 func CheckPort(port string) error {
-	if port != Serial && port != Screen {
+	if port != Serial && port != Screen && port != Control {
 		return Refusal("an instance has only the ports serial and screen")
 	}
 	return nil

@@ -27,6 +27,9 @@ func (t *Table) Add(ctx context.Context, id, port string, c io.ReadWriteCloser) 
 		output = NewBuffer()
 		limit, s.from = 1, output
 	}
+	if port == Control {
+		limit, s.from = 1, &paced{Reader: c}
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	same := slices.DeleteFunc(slices.Clone(t.streams[id]), func(o *stream) bool { return o.port != port })

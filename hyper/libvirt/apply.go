@@ -259,7 +259,11 @@ func (d *Driver) start(ctx context.Context, m hyper.Machine) error {
 	}
 	defer d.abortStart(ctx, m)
 	crash.Before("start", m.ID)
-	err = d.create(ctx, x, m)
+	if m.Service != nil {
+		err = d.startService(ctx, x, m)
+	} else {
+		err = d.create(ctx, x, m)
+	}
 	release()
 	crash.After("start", m.ID)
 	if isCode(err, golibvirt.ErrOperationInvalid) { // libvirtd may have gone on with a start whose caller has gone

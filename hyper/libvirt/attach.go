@@ -26,6 +26,9 @@ func (d *Driver) Attach(ctx context.Context, id, port string) (io.ReadWriteClose
 		if port == attach.Serial {
 			return d.openSerial(ctx, dom, x)
 		}
+		if port == attach.Control {
+			return d.openControl(ctx, dom, x)
+		}
 		path := vncSocket(x)
 		if path == "" {
 			return nil, attach.Refusal("the instance has no screen")

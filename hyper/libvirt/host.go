@@ -160,7 +160,7 @@ func (d *Driver) lend(ctx context.Context, m hyper.Machine) error {
 	if err := checkDisksExist(m); err != nil {
 		return err
 	}
-	shared := []string{m.Kernel, m.Initrd}
+	shared := m.SharedFiles()
 	for _, disk := range m.Disks {
 		if disk.Epoch == 0 {
 			shared = append(shared, disk.Base)
@@ -217,7 +217,7 @@ func (d *Driver) explain(ctx context.Context, m hyper.Machine, err error) error 
 	if err != nil {
 		return nil
 	}
-	paths := []string{m.Kernel, m.Initrd}
+	paths := m.SharedFiles()
 	for _, disk := range m.Disks {
 		if paths = append(paths, disk.Path); disk.Epoch == 0 {
 			paths = append(paths, disk.Base)

@@ -89,7 +89,8 @@ type Driver struct {
 	pause time.Duration // movePause, but for tests
 	root  string        // prefix of the paths that libvirt reports; only tests, whose libvirtd has its own mounts, set it
 
-	tpmProbe tpmProbe
+	tpmProbe  tpmProbe
+	templates *templates
 
 	attaching keyed // see openSerial
 	freezing  keyed // one Freeze or Thaw at a time; taken after locks
@@ -139,7 +140,11 @@ func Open(o Options) (Hypervisor, error) {
 func New(o Options) (*Driver, error) {
 	o.LogDir = cmp.Or(o.LogDir, "/var/log/libvirt/qemu")
 	all, err := openMachines(o, "qemu")
-	return &Driver{machines: all, pause: movePause, offeredPCI: o.PCI,
+	if err != nil {
+		return nil, err
+	}
+	saved, err := newTemplates(filepath.Join(o.Dir, "templates"))
+	return &Driver{machines: all, templates: saved, pause: movePause, offeredPCI: o.PCI,
 		cpuModel: cmp.Or(o.CPUModel, cpumodel.Host), nested: o.Nested,
 		numa: allocator{
 			sys: numa.Sysfs{FS: os.DirFS("/sys")}, wait: moveTime,

@@ -368,8 +368,7 @@ func (d *Driver) unpack(ctx context.Context, p parcel, m hyper.Machine) (*libvir
 	}
 	ours := qemuDomain(kind, m, d.machineDir(m.ID))
 	ours.CPU = cpu.xml(m)
-	ours.QEMUCommandline = &libvirtxml.DomainQEMUCommandline{Args: []libvirtxml.DomainQEMUCommandlineArg{
-		{Value: "-incoming"}, {Value: "defer"}}}
+	ours.QEMUCommandline = awaitState()
 	theirs := &libvirtxml.Domain{}
 	if err := theirs.Unmarshal(p.Domain); err != nil {
 		return nil, err
@@ -381,6 +380,12 @@ func (d *Driver) unpack(ctx context.Context, p parcel, m hyper.Machine) (*libvir
 		return nil, err
 	}
 	return ours, d.checkMachineType(ctx, ours.OS.Type.Machine)
+}
+
+// awaitState returns the arguments with which QEMU waits for receiveState.
+func awaitState() *libvirtxml.DomainQEMUCommandline {
+	return &libvirtxml.DomainQEMUCommandline{Args: []libvirtxml.DomainQEMUCommandlineArg{
+		{Value: "-incoming"}, {Value: "defer"}}}
 }
 
 var errOther = errors.New("the incoming guest does not match its expected configuration, which is being changed")

@@ -35,6 +35,7 @@ func (d *Driver) Remove(ctx context.Context, id string) error {
 	if err := d.removeTPM(r.machine.Machine); err != nil {
 		return fmt.Errorf("remove the TPM of machine %s: %w", id, err)
 	}
+	d.templates.markUsed(id)
 	return d.erase(r)
 }
 

@@ -36,7 +36,7 @@ func runningLabels(dir string, m hyper.Machine, level selinux.Level) []selinux.L
 	add(selinux.Log, level, filesIn(dir, consoleFile)...)
 	add(selinux.Image, level, filepath.Join(dir, nvramFile))
 	add(selinux.Content, level, filepath.Join(dir, seedFile))
-	add(selinux.Content, selinux.Everyone, m.Kernel, m.Initrd)
+	add(selinux.Content, selinux.Everyone, m.SharedFiles()...)
 	for _, disk := range slices.Concat(m.Disks, m.Leaving) {
 		add(selinux.Image, level, disk.Path)
 		if disk.Epoch == 0 {

@@ -118,7 +118,7 @@ func (d *Driver) create(ctx context.Context, x *libvirtxml.Domain, m hyper.Machi
 		group(x, m)
 	}
 	var flags golibvirt.DomainCreateFlags
-	if onNetwork(m) {
+	if onNetwork(m) || x.QEMUCommandline != nil { // see awaitState
 		flags = golibvirt.DomainStartPaused
 	}
 	err = d.createXML(ctx, x, flags)

@@ -74,6 +74,9 @@ func qemuDomain(kind string, m hyper.Machine, dir string) *libvirtxml.Domain {
 		d.OS.BootDevices = []libvirtxml.DomainBootDevice{{Dev: "hd"}}
 	}
 	adaptHardware(d, m)
+	if m.Service != nil {
+		adaptToService(d, m)
+	}
 	if m.UEFI {
 		// As on EC2, Secure Boot is off until the guest enrols keys (libvirt: docs/kbase/secureboot.rst).
 		d.OS.Firmware = "efi"

@@ -29,6 +29,9 @@ func (d *Driver) Attach(ctx context.Context, id, port string) (io.ReadWriteClose
 	if m := d.machines[id]; m == nil || m.State != hyper.Running {
 		return nil, fmt.Errorf("machine %s: %w", id, attach.ErrNotRunning)
 	}
+	if port == attach.Control {
+		return nil, attach.Refusal("a simulated guest has no control port")
+	}
 	if port == attach.Screen {
 		return d.streams.Add(ctx, id, port, openScreen(id)), nil
 	}

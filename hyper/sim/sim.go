@@ -88,6 +88,7 @@ type machine struct {
 	Halted    bool `json:",omitempty"` // by Halt: however it ends, it is Stopped
 	Frozen    bool `json:",omitempty"`
 	Paused    bool `json:",omitempty"`
+	Service   bool `json:",omitempty"`
 
 	CPU cpumodel.CPU `json:",omitzero"` // as last started
 
@@ -206,7 +207,8 @@ func lentAs(d hyper.Disk) string { return cmp.Or(d.Lease, d.ID) }
 
 // describe returns what the simulation keeps of m, stopped.
 func (d *Driver) describe(m hyper.Machine) *machine {
-	now := &machine{ID: m.ID, State: hyper.Stopped, Since: d.now(), CPUs: m.CPUs, MemoryMiB: m.MemoryMiB, Meta: m.Meta}
+	now := &machine{ID: m.ID, State: hyper.Stopped, Since: d.now(), CPUs: m.CPUs, MemoryMiB: m.MemoryMiB, Meta: m.Meta,
+		Service: m.Service != nil}
 	for _, disk := range m.Disks {
 		now.Disks = append(now.Disks, diskFacts{lentAs(disk), disk.SizeBytes})
 	}
@@ -412,7 +414,8 @@ func (d *Driver) Host(ctx context.Context) (hyper.Host, error) {
 }
 
 func (m *machine) status() hyper.Status {
-	return hyper.Status{ID: m.ID, State: m.State, Boot: m.Boot, Since: m.Since, Meta: m.Meta, Paused: m.Paused}
+	return hyper.Status{ID: m.ID, State: m.State, Boot: m.Boot, Since: m.Since, Meta: m.Meta, Paused: m.Paused,
+		Service: m.Service}
 }
 
 func (m *machine) cancelStop() {

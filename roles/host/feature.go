@@ -12,5 +12,6 @@ func features(has hyper.Host) cloud.Features {
 		cloud.FeatureNested.If(has.Nested) |
 		cloud.FeatureHibernation.If(has.Kind != cloud.Xen && has.Kind != cloud.XenPV) |
 		cloud.FeatureHardware.If(has.Kind != cloud.Xen && has.Kind != cloud.XenPV) |
+		cloud.FeatureServiceGuests.If(has.Kind != cloud.Xen && has.Kind != cloud.XenPV) |
 		cloud.FeatureSecureBoot.If(has.SecureBoot)
 }

@@ -127,6 +127,8 @@ type Agent struct {
 	changed         chan struct{} // the plan is not as it was kept
 	profilesChanged loop.Signal   // wakes keepRoles
 
+	replanned loop.Signal // a front end has sent a full plan
+
 	keepMu sync.Mutex // one writer of Options.Keep at a time
 	kept   uint64     // what of told is in it; under keepMu
 
@@ -219,6 +221,7 @@ func New(opt Options) *Agent {
 		opt: opt, clock: clock.Or(opt.Clock), log: slog.With("node", opt.Name), changed: make(chan struct{}, 1),
 		machines: map[string]*machine{}, others: map[string]hyper.Status{}, byAddr: map[addrKey]string{},
 		profilesChanged: make(loop.Signal, 1), share: diskShare{changed: make(loop.Signal, 1)},
+		replanned: make(loop.Signal, 1),
 	}
 	a.lease.start = a.clock.Now()
 	a.some = sync.NewCond(&a.mu)
@@ -331,6 +334,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		}
 		return nil
 	})
+	g.Go(func() error { a.removeServiceOrphans(ctx); return nil })
 	return g.Wait()
 }
 
@@ -403,6 +407,9 @@ func (a *Agent) deliver(b plan.Batch, told bool) error {
 		if told { // at once with what it wants of machines: a worker goes by both
 			a.net.hold(false)
 		}
+	}
+	if b.Full && told {
+		a.replanned.Wake()
 	}
 	a.told++
 	a.keepLater()
@@ -519,7 +526,7 @@ func (a *Agent) Needs(hash string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, m := range a.machines {
-		if m.want.Kernel == hash || m.want.Initrd == hash || slices.ContainsFunc(m.want.Disks, func(d hyper.Disk) bool {
+		if slices.Contains(m.want.SharedFiles(), hash) || slices.ContainsFunc(m.want.Disks, func(d hyper.Disk) bool {
 			return d.Base == hash
 		}) {
 			return true

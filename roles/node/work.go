@@ -364,6 +364,12 @@ func (a *Agent) plug(ctx context.Context, ports []fabric.Port) error {
 func (a *Agent) resolve(ctx context.Context, m *hyper.Machine, had []string) error {
 	m.Disks, m.MachineType, m.Baseline = slices.Clone(m.Disks), a.machineType(), a.baseline()
 	paths := []*string{&m.Kernel, &m.Initrd}
+	if m.Service != nil {
+		m.Service = &hyper.Service{Disks: slices.Clone(m.Service.Disks)}
+		for i := range m.Service.Disks {
+			paths = append(paths, &m.Service.Disks[i].Path)
+		}
+	}
 	for i := range m.Disks {
 		if m.Disks[i].Epoch == 0 {
 			m.Disks[i].Path = a.diskPath(m.ID, m.Disks[i].ID)

@@ -85,7 +85,9 @@ func NewMachine(s cloud.Site, r InstanceRows) Machine {
 		m.NICs = append(m.NICs, hyper.NIC{Tap: fabric.TapName(n.ID), MAC: n.MAC, Queues: min(m.CPUs, maxQueues)})
 	}
 	setHardware(&m.Machine, &i)
-	if !m.Ended {
+	if i.Service != nil {
+		makeServiceGuest(&m, i.Service)
+	} else if !m.Ended {
 		m.Metadata = metadata(s, r)
 		addGuestSetup(&m, &r)
 		m.Meta = record(i)

@@ -46,7 +46,7 @@ func TestBridgeEndsWhenInputIsStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, c := net.Pipe()
 		guest, port := net.Pipe()
-		go bridge(c, port)
+		go bridge(c, port, copyInput)
 		for range 2 {
 			io.WriteString(client, "a")
 			if _, err := guest.Read(make([]byte, 1)); err != nil {

@@ -82,16 +82,20 @@ func serveAttach(w http.ResponseWriter, r *http.Request, n Node) error {
 		return err
 	}
 	defer context.AfterFunc(r.Context(), func() { c.Close() })()
-	bridge(c, port)
+	input := copyInput
+	if r.PathValue("port") == attach.Control { // its protocol notices a guest that is stuck
+		input = func(port io.WriteCloser, client io.Reader) { io.Copy(port, client) }
+	}
+	bridge(c, port, input)
 	return nil
 }
 
 // bridge joins a client to a port until either ends, and closes both.
-func bridge(c net.Conn, port io.ReadWriteCloser) {
+func bridge(c net.Conn, port io.ReadWriteCloser, input func(port io.WriteCloser, client io.Reader)) {
 	clientGone := make(chan struct{})
 	go func() {
 		defer close(clientGone)
-		copyInput(port, c)
+		input(port, c)
 		io.Copy(io.Discard, c) // closing with unread input would reset the connection, and lose the last frame
 		c.Close()
 		port.Close()
