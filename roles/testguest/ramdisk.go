@@ -14,6 +14,19 @@ import (
 // DriverDir holds the ramdisk's modules. Its presence also tells eucad that it runs in a test guest.
 const DriverDir = "eucad-selftest"
 
+// OpenProgram returns the running binary for a guest, also if an upgrade has replaced its file.
+func OpenProgram() (*os.File, error) {
+	program, err := os.Open("/proc/self/exe")
+	if err != nil {
+		return nil, err
+	}
+	if f, err := elf.NewFile(program); err != nil || f.Section(".interp") != nil {
+		program.Close()
+		return nil, errors.New("this eucad is not a static Linux binary; build it with CGO_ENABLED=0")
+	}
+	return program, nil
+}
+
 // Ramdisk returns the guest's initramfs, with program as init, and its size. It is not compressed, because an
 // emulated guest takes longer to decompress it than a node takes to fetch it. The same inputs give the same bytes, so
 // nodes find it in their caches.
@@ -21,9 +34,6 @@ func (k Kernel) Ramdisk(ctx context.Context, program *os.File) (io.Reader, int64
 	info, err := program.Stat()
 	if err != nil {
 		return nil, 0, err
-	}
-	if f, err := elf.NewFile(program); err != nil || f.Section(".interp") != nil {
-		return nil, 0, errors.New("this eucad is not a static Linux binary; build it with CGO_ENABLED=0")
 	}
 	drivers, err := k.drivers(ctx)
 	if err != nil {

@@ -360,7 +360,7 @@ func (s *Sender) readMachine(ctx context.Context, rx store.Rx, i cloud.Instance)
 	if r.Interfaces, err = s.rows.interfacesOf(ctx, rx, i.ID); err != nil {
 		return plan.Machine{}, err
 	}
-	if i.State == cloud.ShuttingDown && !i.Graceful {
+	if i.State == cloud.ShuttingDown && !i.Graceful || i.Service != nil { // the rest is for its metadata
 		return plan.NewMachine(s.opt.Site, r), nil
 	}
 	for _, n := range r.Interfaces {

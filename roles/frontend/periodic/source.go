@@ -149,7 +149,7 @@ func (p *Publisher) readCharges(ctx context.Context, b *batch) error {
 		return err
 	}
 	return p.db.Read(ctx, func(rx store.Rx) error {
-		accounts, err := store.Accounts.All(ctx, rx)
+		accounts, err := rx.Tenants(ctx)
 		for _, a := range accounts {
 			if cost, used := costs[a.ID]; used {
 				put := b.resource(a.ID, "AWS/Billing", "Currency", prices.Currency)

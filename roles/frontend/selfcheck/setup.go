@@ -93,9 +93,9 @@ func (r *run) importKernel(ctx context.Context) (kernelID, ramdiskID string, err
 		return "", "", err
 	}
 	defer image.Close()
-	program, err := os.Open("/proc/self/exe") // the running version, also if an upgrade has replaced its file
+	program, err := testguest.OpenProgram()
 	if err != nil {
-		return "", "", err
+		return "", "", cloud.Faultf("InvalidParameterValue", "The test guest cannot be built: %v.", err)
 	}
 	defer program.Close()
 	ramdisk, size, err := k.Ramdisk(ctx, program)

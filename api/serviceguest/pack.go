@@ -1,0 +1,72 @@
+package serviceguest
+
+import (
+	"context"
+	"fmt"
+
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/module/ec2"
+)
+
+// NoPack is the code of the Fault for a pack that is not installed. Services translate it.
+const NoPack = "PackNotInstalled"
+
+// CheckPack returns a Fault unless guests with a pack can start. Its name may be "".
+func (k *Keeper) CheckPack(ctx context.Context, rx store.Rx, name string) error {
+	_, err := k.findPacks(ctx, rx, cloud.BasePack, name)
+	return err
+}
+
+// findPacks returns a zero Pack for "", and in a simulation.
+func (k *Keeper) findPacks(ctx context.Context, rx store.Rx, names ...string) ([]cloud.Pack, error) {
+	packs := make([]cloud.Pack, len(names))
+	for n, name := range names {
+		if name == "" || k.Simulated {
+			continue
+		}
+		p, ok, err := ec2.FindPack(ctx, rx, name)
+		if err != nil {
+			return nil, err
+		}
+		if !ok {
+			return nil, cloud.Faultf(NoPack, "The pack %[1]s is not installed in this cloud. Its operator can add it with: "+
+				"scripts/image/pack %[1]s && eucad pack import %[1]s.pack", name)
+		}
+		packs[n] = p
+	}
+	return packs, nil
+}
+
+// setSoftware gives a guest the installed packs.
+func (k *Keeper) setSoftware(ctx context.Context, rx store.Rx, i *cloud.Instance) error {
+	packs, err := k.findPacks(ctx, rx, cloud.BasePack, cloud.SupervisorPack, i.Service.Pack)
+	if err != nil {
+		return err
+	}
+	i.KernelHash, i.RamdiskHash, i.Service.Disks = packs[0].Kernel.Hash, packs[0].Initrd.Hash, nil
+	for n, serial := range []string{"base", "supervisor", "runtime"} {
+		if hash := packs[n].Image.Hash; hash != "" {
+			i.Service.Disks = append(i.Service.Disks, cloud.ServiceDisk{Serial: serial, Hash: hash})
+		}
+	}
+	return nil
+}
+
+// installSupervisor makes this program the supervisor of new guests. All nodes thus attach the same bytes.
+func (k *Keeper) installSupervisor(ctx context.Context) error {
+	k.supervisor.Lock()
+	defer k.supervisor.Unlock()
+	if k.supervisor.installed || k.Simulated {
+		return nil
+	}
+	image, err := k.Supervisor(ctx)
+	if err != nil {
+		return fmt.Errorf("store the supervisor of service guests: %w", err)
+	}
+	err = k.DB.Write(ctx, func(tx store.Tx) error {
+		return ec2.PutPack(ctx, tx, cloud.Pack{Name: cloud.SupervisorPack, Built: tx.Now(), Image: image})
+	})
+	k.supervisor.installed = err == nil
+	return err
+}
