@@ -42,8 +42,8 @@ type Delivery struct {
 	Order  string `json:",omitempty"` // if set, deliveries with the same Target and Order are sent in order
 
 	Subject, Body          string               `json:",omitempty"`
-	Attributes             map[string]Attribute `json:",omitempty"` // for a queue
-	TraceHeader            string               `json:",omitempty"` // likewise
+	Attributes             map[string]Attribute `json:",omitempty"` // for a queue or a topic
+	TraceHeader            string               `json:",omitempty"`
 	Group, DeduplicationID string               `json:",omitempty"` // for a FIFO target
 	Note                   []byte               `json:",omitempty"` // for the source's Sender and observer
 
@@ -94,10 +94,10 @@ type Queue struct {
 	delayed sync.Map // by account, the last retry that noteDelay has stored
 }
 
-// New returns a Queue that can send to queues and topics.
+// New returns a Queue that can send to queues, topics and functions.
 func New(d service.Deps, messages *traffic.DB) *Queue {
 	q := &Queue{deps: d, messages: messages, observers: map[string]func(context.Context, *Delivery, Result){}}
-	q.senders = map[string]Sender{"sqs": q.sendToQueue, "sns": q.sendToTopic}
+	q.senders = map[string]Sender{"sqs": q.sendToQueue, "sns": q.sendToTopic, "lambda": q.sendToFunction}
 	q.lanes = lanes{clock: d.DB.Clock(), wake: make(chan struct{}, 1), all: map[pending.Lane]*lane{},
 		pools: map[poolKey]*pool{}}
 	return q

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	lambda "eucad/api/lambda/wire"
 	"eucad/api/service"
 	sns "eucad/api/sns/wire"
 	sqs "eucad/api/sqs/wire"
@@ -30,7 +31,7 @@ func (q *Queue) send(ctx context.Context, d *Delivery) (err error) {
 	} else if ctx, err = q.deps.AsRole(ctx, source, d.RoleARN, d.Origin); err != nil {
 		return fmt.Errorf("%w: %w", errRole, err)
 	}
-	return sender(ctx, d)
+	return sender(service.WithTraceHeader(ctx, d.TraceHeader), d)
 }
 
 // sendDeadLetter keeps the messages of revoked work within their account. A dead letter needs no role, so it would
@@ -64,8 +65,21 @@ func (q *Queue) sendToQueue(ctx context.Context, d *Delivery) error {
 }
 
 func (q *Queue) sendToTopic(ctx context.Context, d *Delivery) error {
-	_, err := service.Call[sns.PublishOutput](ctx, q.deps.Client, &sns.PublishInput{TopicArn: &d.Target,
-		Message: &d.Body, Subject: service.Optional(d.Subject), MessageGroupId: service.Optional(d.Group),
-		MessageDeduplicationId: service.Optional(d.DeduplicationID)}, "")
+	in := &sns.PublishInput{TopicArn: &d.Target, Message: &d.Body, Subject: service.Optional(d.Subject),
+		MessageGroupId: service.Optional(d.Group), MessageDeduplicationId: service.Optional(d.DeduplicationID)}
+	if len(d.Attributes) > 0 {
+		in.MessageAttributes = map[string]sns.MessageAttributeValue{}
+	}
+	for name, a := range d.Attributes {
+		in.MessageAttributes[name] = sns.MessageAttributeValue{DataType: &a.Type,
+			StringValue: service.Optional(a.Value), BinaryValue: a.Binary}
+	}
+	_, err := service.Call[sns.PublishOutput](ctx, q.deps.Client, in, "")
+	return err
+}
+
+func (q *Queue) sendToFunction(ctx context.Context, d *Delivery) error {
+	_, err := service.Call[lambda.InvokeOutput](ctx, q.deps.Client,
+		&lambda.InvokeInput{FunctionName: &d.Target, InvocationType: new("Event"), Payload: []byte(d.Body)}, "")
 	return err
 }

@@ -9,9 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
-	"eucad/api/logs/wire"
+	"eucad/api/delivery"
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/base/file"
@@ -84,11 +83,8 @@ func (w *Writer) deliverEvents(ctx context.Context, l *cloud.FlowLog, path strin
 func (w *Writer) sendFile(ctx context.Context, group, path string) error {
 	events, err := readEvents(path)
 	sent := 0
-	for err == nil && sent < len(events) {
-		in := firstBatch(group, events[sent:])
-		if err = w.send(ctx, in); err == nil {
-			sent += len(in.LogEvents)
-		}
+	if err == nil {
+		sent, err = delivery.PutLogEvents(ctx, w.deps.Client, group, events)
 	}
 	switch {
 	case err == nil:
@@ -101,45 +97,4 @@ func (w *Writer) sendFile(ctx context.Context, group, path string) error {
 		rest = appendEvent(rest, e)
 	}
 	return cmp.Or(file.Write(path, rest), err)
-}
-
-// firstBatch returns as many events as one request can have.
-func firstBatch(group string, events []logs.Event) *wire.PutLogEventsInput {
-	in, size := &wire.PutLogEventsInput{LogGroupName: &group, LogStreamName: &events[0].Stream}, 0
-	for i, e := range events[:min(len(events), logs.MaxEvents)] {
-		size += e.Size()
-		if i > 0 && (size > logs.MaxBytes || e.Stream != events[0].Stream ||
-			e.Time-events[0].Time > time.Hour.Milliseconds()) {
-			break
-		}
-		in.LogEvents = append(in.LogEvents, wire.InputLogEvent{Timestamp: &e.Time, Message: &e.Message})
-	}
-	return in
-}
-
-// send creates the stream and the group only if they are missing, so the role may lack those permissions.
-func (w *Writer) send(ctx context.Context, in *wire.PutLogEventsInput) error {
-	return withParents(
-		call[wire.PutLogEventsOutput](ctx, w, in),
-		call[wire.CreateLogStreamOutput](ctx, w,
-			&wire.CreateLogStreamInput{LogGroupName: in.LogGroupName, LogStreamName: in.LogStreamName}),
-		call[wire.CreateLogGroupOutput](ctx, w, &wire.CreateLogGroupInput{LogGroupName: in.LogGroupName}))
-}
-
-func call[Out any](ctx context.Context, w *Writer, in any) func() error {
-	return func() error {
-		_, err := service.Call[Out](ctx, w.deps.Client, in, "")
-		return err
-	}
-}
-
-// withParents calls do. If that misses a resource, it calls the first of parents in the same way, and then do again.
-func withParents(do func() error, parents ...func() error) error {
-	if err := do(); cloud.FaultCode(err) != logs.NotFound || len(parents) == 0 {
-		return err
-	}
-	if err := withParents(parents[0], parents[1:]...); err != nil && cloud.FaultCode(err) != logs.AlreadyExists {
-		return err
-	}
-	return do()
 }
