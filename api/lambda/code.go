@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"time"
 
+	"eucad/api/lambda/worker"
 	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/base/budget"
@@ -74,7 +75,7 @@ func (s *server) readCode(ctx context.Context, from source) (data []byte, code l
 	}
 	sum := sha256.Sum256(data)
 	code.SHA256, code.Size = base64.StdEncoding.EncodeToString(sum[:]), int64(len(data))
-	switch code.Unzipped, code.ARM64, err = checkArchive(bytes.NewReader(data), code.Size); {
+	switch code.Unzipped, code.ARM64, err = worker.CheckArchive(bytes.NewReader(data), code.Size); {
 	case err != nil:
 		err = &cloud.Fault{Code: invalidParameter, Detail: err.Error(),
 			Msg: "Could not unzip uploaded file. Please check your file, then try to upload again."}

@@ -59,7 +59,7 @@ func (s *server) updateCode(ctx context.Context, tx store.Tx, u *codeUpdate) (*w
 	}
 	arn, dry := v.FunctionARN(), query.Val(u.in.DryRun)
 	if !dry {
-		err = save(ctx, tx, v)
+		err = s.save(ctx, tx, v)
 	}
 	if err == nil && !dry && query.Val(u.in.Publish) {
 		v, err = publish(ctx, tx, v, nil)

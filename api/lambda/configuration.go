@@ -3,6 +3,7 @@ package lambda
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 	"eucad/api/lambda/wire"
 	"eucad/api/protocol"
 	"eucad/api/query"
+	"eucad/api/serviceguest"
 	"eucad/store"
 	"eucad/store/base/arn"
 	"eucad/store/cloud"
@@ -126,7 +128,11 @@ func (s *server) setRuntime(ctx context.Context, rx store.Rx, v *lambda.Version,
 			"This cloud has no other runtimes.", cloud.Clip(runtime), strings.Join(runtimes, ", "))
 	}
 	v.Runtime = runtime
-	return s.CheckRuntime(ctx, rx, runtime)
+	err := s.Guests.CheckPack(ctx, rx, packOf(runtime))
+	if f, ok := errors.AsType[*cloud.Fault](err); ok && f.Code == serviceguest.NoPack {
+		return invalid("The runtime %s is not available. %s", runtime, f.Msg)
+	}
+	return err
 }
 
 // configureRole passes a new role, and checks that the role may do what the request needs of it.
@@ -178,7 +184,7 @@ func (s *server) updateConfiguration(
 	if err := s.configure(ctx, tx.Rx, v, c); err != nil {
 		return nil, err
 	}
-	if err := save(ctx, tx, v); err != nil {
+	if err := s.save(ctx, tx, v); err != nil {
 		return nil, err
 	}
 	out, err := s.describe(v, v.FunctionARN())
@@ -186,7 +192,11 @@ func (s *server) updateConfiguration(
 }
 
 // save stores a version that is new or has been updated.
-func save(ctx context.Context, tx store.Tx, v *lambda.Version) error {
+func (s *server) save(ctx context.Context, tx store.Tx, v *lambda.Version) error {
 	v.Modified, v.RevisionID = tx.Now(), protocol.NewID()
-	return v.Save(ctx, tx)
+	if err := v.Save(ctx, tx); err != nil {
+		return err
+	}
+	s.follow(v) // harmless if tx is rolled back
+	return nil
 }

@@ -92,7 +92,7 @@ func (s *server) createFunction(ctx context.Context, tx store.Tx, c *creation) (
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(lambda.Functions.Add(ctx, tx, *f), save(ctx, tx, v)); err != nil {
+	if err := cmp.Or(lambda.Functions.Add(ctx, tx, *f), s.save(ctx, tx, v)); err != nil {
 		return nil, err
 	}
 	if query.Val(c.in.Publish) {
@@ -120,6 +120,9 @@ func (s *server) deleteFunction(
 		err = deleteVersion(ctx, tx, t)
 	case t.function.ARN != "": // the version is gone already
 		err = nil
+	}
+	if err == nil {
+		s.retire(t.arn())
 	}
 	return &wire.DeleteFunctionOutput{StatusCode: new(int64(http.StatusNoContent))}, err
 }

@@ -10,7 +10,9 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/lambda/wire"
+	"eucad/api/messaging"
 	"eucad/api/query"
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/lambda"
@@ -25,11 +27,15 @@ const (
 
 const invalidContent = "InvalidRequestContentException"
 
+// unhandled is the FunctionError of every call that fails.
+const unhandled = "Unhandled"
+
 // A snapshot is the version that one call runs. Updates do not change it, and its code stays for at least an hour.
 type snapshot struct {
 	lambda.Version
 	function   lambda.Function
 	invokedARN string // qualified as the caller has done
+	unreserved int64  // the account's concurrency for functions without a reservation
 }
 
 // resolve returns what a call runs, if the caller may make it. It reads the function and the version, an alias if one
@@ -58,7 +64,8 @@ func (t *target) route(ctx context.Context, rx store.Rx) (*snapshot, error) {
 		}
 		v = other
 	}
-	return &snapshot{Version: v, function: t.function, invokedARN: t.arn()}, nil
+	limit, reserved, err := lambda.Quota(ctx, rx, t.account, lambda.QuotaConcurrency)
+	return &snapshot{Version: v, function: t.function, invokedARN: t.arn(), unreserved: limit - reserved}, err
 }
 
 func checkInvocation(in *wire.InvokeInput) error {
@@ -98,5 +105,27 @@ func (s *server) invoke(ctx context.Context, in *wire.InvokeInput) (*wire.Invoke
 	case query.Val(in.InvocationType) == "DryRun":
 		return &wire.InvokeOutput{StatusCode: new(int64(http.StatusNoContent))}, nil
 	}
-	return nil, cloud.Faultf("ServiceException", "This cloud cannot run functions yet, so %s was not called.", called.ARN)
+	c := call{snapshot: called, requestID: query.FromContext(ctx).ID, payload: in.Payload,
+		trace: messaging.TraceHeader(service.TraceHeader(ctx))}
+	if len(c.payload) == 0 {
+		c.payload = []byte("{}")
+	}
+	if query.Val(in.InvocationType) == "Event" {
+		return &wire.InvokeOutput{StatusCode: new(int64(http.StatusAccepted))}, s.accept(ctx, c)
+	}
+	text, _ := base64.StdEncoding.DecodeString(query.Val(in.ClientContext)) // checkInvocation has tried that
+	c.clientContext = string(text)
+	result, err := s.run(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	out := &wire.InvokeOutput{StatusCode: new(int64(http.StatusOK)), ExecutedVersion: new(called.Qualifier()),
+		Payload: result.Payload}
+	if result.Failed {
+		out.FunctionError = new(unhandled)
+	}
+	if query.Val(in.LogType) == "Tail" && called.AccountID == service.Account(ctx) { // as on AWS, only for its owner
+		out.LogResult = new(base64.StdEncoding.EncodeToString(result.tail))
+	}
+	return out, nil
 }

@@ -9,12 +9,18 @@ import (
 	"net/http"
 	"time"
 
+	"eucad/api/delivery"
+	"eucad/api/lambda/pool"
 	"eucad/api/lambda/wire"
 	"eucad/api/service"
+	"eucad/api/serviceguest"
 	"eucad/store"
 	"eucad/store/cloud"
+	"eucad/store/cloud/usage"
 	"eucad/store/module/lambda"
+	"eucad/store/module/series"
 	"eucad/store/object"
+	"eucad/store/traffic"
 )
 
 // Options are what Lambda works with.
@@ -22,13 +28,26 @@ type Options struct {
 	service.Deps
 	Objects *object.Store // holds the code
 
-	// CheckRuntime returns a Fault if the cloud cannot run one of the known runtimes now.
-	CheckRuntime func(ctx context.Context, rx store.Rx, runtime string) error
+	Guests *serviceguest.Keeper
+	Pool   *pool.Pool // nil in a simulator that runs no functions
+
+	Messages   *traffic.DB
+	Deliveries *delivery.Queue
+	Series     *series.Store
+	Count      func(e usage.Event, n int64) // adds to the usage ledger without a transaction
+
+	// IssueRole is sts.ServiceRole.
+	IssueRole func(ctx context.Context, d service.Deps, s service.Source, roleARN string, origin *cloud.Origin,
+		session cloud.Session) (cloud.Credentials, error)
 }
 
 type server struct {
 	Options
 	code object.Folder
+
+	executions executions
+	lanes      eventLanes
+	logs       *logBuffer
 }
 
 var actions = service.Table[*server]{
@@ -90,10 +109,15 @@ var actions = service.Table[*server]{
 
 // New returns Lambda.
 func New(o Options) service.Service {
-	s := &server{Options: o, code: o.Objects.Folder(lambda.Folder)}
+	s := &server{Options: o, code: o.Objects.Folder(lambda.Folder), logs: newLogBuffer(o.Deps)}
+	s.executions.byFunction, s.executions.unreserved = map[string]int64{}, map[string]int64{}
+	s.lanes.busy = map[string]int64{}
+	o.Deliveries.Register(eventKind, s.runEvent)
+	o.Deliveries.Register(busKind, s.sendToBus)
+	o.Deliveries.Observe(principal, s.observeResult)
 	upload := service.Options{MaxBody: maxUploadRequest}
 	return service.Service{Model: wire.Model, Title: "Lambda", Actions: service.Bind(s, actions),
-		Taggables: taggables(o.Deps), Work: listWork,
+		Taggables: taggables(o.Deps), Work: listWork, Blockers: []service.Blocker{serviceguest.Blocker},
 		Permissions: permissions(), ResourcePolicies: true,
 		Codes: service.Codes{Unsupported: invalidParameter, PageToken: invalidParameter, Throttled: tooManyRequests,
 			TooLarge: entityTooLarge},
@@ -102,7 +126,7 @@ func New(o Options) service.Service {
 		Files:       map[string]http.HandlerFunc{downloadPath: s.serveDownload},
 		Controllers: []service.Controller{s.codeExpiry()},
 		Loops: []service.Loop{{Name: "stray function code", Every: 24 * time.Hour, On: []store.Kind{store.KindAccount},
-			Do: func(ctx context.Context) error { return s.DB.Sweep(ctx, s.collectStrayCode) }}},
+			Do: func(ctx context.Context) error { return s.DB.Sweep(ctx, s.collectStrayCode) }}, s.logs.loop()},
 	}
 }
 

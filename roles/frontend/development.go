@@ -3,6 +3,7 @@ package frontend
 import (
 	"context"
 
+	"eucad/api/lambda/pool"
 	"eucad/api/sigv4"
 	"eucad/roles/frontend/gate"
 	"eucad/store"
@@ -22,6 +23,9 @@ type Development struct {
 	Types []cloud.Type                                  // additional instance types
 
 	Faults gate.Faults // may be nil
+
+	// Functions runs handlers in place of simulated guests. With nil, calls of functions fail.
+	Functions pool.Connect
 }
 
 func (d Development) adapt(v *sigv4.Verifier) {

@@ -68,6 +68,8 @@ type Options struct {
 	// VolumeServer returns the server of a shared pool on a simulated host. It is nil in a real cloud.
 	VolumeServer func(host string) (volume.Server, error)
 
+	Simulated bool // its hosts are
+
 	// Development adapts the front end to eucad sim. No setting of a real cloud leads to it.
 	Development Development
 
@@ -118,6 +120,8 @@ type FrontEnd struct {
 	streams  *connect.Server
 	hostKey  ssh.Signer // nil without --serial-ssh
 	agents   *managed.Server
+
+	functions functions
 
 	// The controllers.
 	hosts.Controllers

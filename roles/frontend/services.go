@@ -1,8 +1,6 @@
 package frontend
 
 import (
-	"context"
-
 	"eucad/api/acm"
 	"eucad/api/autoscaling"
 	"eucad/api/cloudformation"
@@ -20,7 +18,6 @@ import (
 	"eucad/api/events"
 	"eucad/api/iam"
 	"eucad/api/kms"
-	"eucad/api/lambda"
 	"eucad/api/logs"
 	"eucad/api/messaging"
 	"eucad/api/quotas"
@@ -37,7 +34,6 @@ import (
 	"eucad/roles/frontend/deliver"
 	"eucad/roles/frontend/meter"
 	"eucad/roles/loop"
-	"eucad/store"
 )
 
 // newServices is the only list of services. Routing, background loops, the deletion of accounts
@@ -70,8 +66,7 @@ func (f *FrontEnd) newServices(env *action.Env, ec2Loops []service.Loop, outside
 		ssm.New(d, f.agents),
 		secretsmanager.New(d),
 		logs.New(d, f.Telemetry, f.Series),
-		lambda.New(lambda.Options{Deps: d, Objects: f.objects.Store,
-			CheckRuntime: func(context.Context, store.Rx, string) error { return nil }}),
+		f.functions.service(messages, deliveries, f.objects),
 		cloudformation.New(d),
 		cloudtrail.New(d, f.gate.Trail),
 		quotas.New(d),

@@ -117,7 +117,7 @@ func (c *Cloud) frontEndOptions() frontend.Options {
 		Name: frontEndName, Version: config.Version, Zones: c.opt.Zones, Clock: c.opt.Clock, Silent: !c.opt.Listen,
 		Guests: guests{c}, Head: c.blankHead, IsBase: func(string) bool { return false },
 		Import: c.importImage, ImagePath: c.imagePath, OpenImage: c.openImage, Export: c.exportImage,
-		VolumeServer: c.dialServers(), Listeners: c.opt.Listeners, Development: c.opt.Development,
+		VolumeServer: c.dialServers(), Listeners: c.opt.Listeners, Development: c.opt.Development, Simulated: true,
 		LocalDisks: func(string) localdisk.Node { return localdisk.Simulated{} },
 	}
 }

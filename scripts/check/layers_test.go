@@ -48,7 +48,7 @@ var rules = []struct{ pkg, may, why string }{
 	{"api/dlm", "OWN|" + pipeline + "|api/ec2/(action|image|permission|volume|wire)|store",
 		"a run commits together with its snapshots"},
 	{"api/[^/]+", "OWN|" + pipeline +
-		"|api/([^/]+/wire|delivery|diskkey|messaging|pattern|iam/(directory|policydoc))|store",
+		"|api/([^/]+/wire|delivery|diskkey|messaging|pattern|serviceguest|iam/(directory|policydoc))|store",
 		"a service reaches another through service.Call"},
 	{"roles/frontend/localdisk", "roles/(loop|node|peer)|store|hyper$|hyper/disk",
 		"it has both ends of a disk's migration"},

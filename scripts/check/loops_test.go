@@ -32,6 +32,7 @@ var plainLoops = map[string]string{
 	"flow logs":                    "its items are files",
 	"images":                       "it collects files that accounts share",
 	"stray function code":          "it collects files that have no row",
+	"function logs":                "its items are buffers in memory",
 	"snapshot repair":              "it repairs blocks that accounts share",
 	"usage":                        "it books all accounts into one ledger",
 	"mail password":                "it checks a setting of the cloud",

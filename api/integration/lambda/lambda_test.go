@@ -12,6 +12,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"eucad/api/lambda/lambdatest"
 	"eucad/api/lambda/wire"
 	"eucad/api/service/servicetest"
 	"eucad/roles/config"
@@ -35,13 +36,15 @@ type site struct {
 	t      *testing.T
 	config config.Config
 	role   string
+
+	handlers lambdatest.Handlers
 }
 
 func inSite(t *testing.T, test func(*site), change ...func(*sim.Options)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{t: t}
-		s.Site = servicetest.New(t, append(change, func(o *sim.Options) { s.config = o.Config })...)
+		s.Site = servicetest.New(t, append(change, func(o *sim.Options) { s.config, o.Development.Functions = o.Config, s.handlers.Connect })...)
 		s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
 			a, _, err := store.Accounts.Find(ctx, tx, s.Root.Account)
 			a.Limits = cloud.Limits{}
