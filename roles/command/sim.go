@@ -49,6 +49,8 @@ func simCommand(p Program) *cli.Command {
 			&cli.StringFlag{Name: "policy", Value: d.Policy, Usage: policyUsage},
 			&cli.StringFlag{Name: "types", Usage: "JSON `FILE` with additional instance types"},
 			&cli.BoolFlag{Name: "cdk", Usage: "bootstrap the account for the AWS CDK, so that cdk deploy works at once"},
+			&cli.BoolFlag{Name: "run-functions", Usage: "run the handlers of Lambda functions as local processes; anyone " +
+				"who reaches the API can then run programs as you"},
 			simCPUsFlag("cpus"), cpuModelFlag(),
 			pciFlag("each x86_64 node"),
 			snsReachFlag(),
@@ -151,7 +153,7 @@ func simStaleVariables() string {
 // simOptions reads the flags, and starts the log.
 func simOptions(c *cli.Command) (devserver.Options, error) {
 	o := devserver.Options{Config: config.Default(), NodeCPUs: c.Int("node-vcpus"), NodeMemoryGiB: c.Int("node-memory"),
-		AllowRemote: c.Bool("allow-remote"), CDK: c.Bool("cdk")}
+		AllowRemote: c.Bool("allow-remote"), CDK: c.Bool("cdk"), RunFunctions: c.Bool("run-functions")}
 	o.Roles, o.Hypervisor, o.BackupEvery = []string{"all"}, "sim", 0
 	o.Dir, o.Region, o.Policy, o.TypesFile = c.String("dir"), c.String("region"), c.String("policy"), c.String("types")
 	o.Listen, o.Console, o.Endpoint = c.String("listen"), c.String("console"), c.String("endpoint")

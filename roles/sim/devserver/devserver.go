@@ -36,6 +36,7 @@ type Options struct {
 	NodeCPUs, NodeMemoryGiB int
 	AllowRemote             bool // permits addresses other than loopback
 	CDK                     bool // bootstraps the account for the AWS CDK, also after a reset
+	RunFunctions            bool // runs the handlers of Lambda functions as local processes
 }
 
 // Info is what clients need to know.

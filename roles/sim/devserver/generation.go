@@ -46,6 +46,9 @@ func (s *Server) start(ctx context.Context) (_ *generation, err error) {
 	o := sim.Options{Config: s.opt.Config, Zones: s.zones, Listen: true, Listeners: s.listeners,
 		Development: frontend.Development{Alias: Key, AliasOf: rootKeyID, Scope: s.checkRegion, Types: types,
 			Seed: func(ctx context.Context, tx store.Tx) error { return seed(ctx, tx, g.Cloud, s.zones) }}}
+	if o.Development.Functions, err = s.localFunctions(); err != nil {
+		return nil, err
+	}
 	if s.opt.Sim.Speed != 1 {
 		o.Clock = clock.Scaled(clock.System, s.opt.Sim.Speed)
 	}
