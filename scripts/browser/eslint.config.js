@@ -17,4 +17,5 @@ export default [
       ],
     },
   },
+  { files: ["loaders/*"], languageOptions: { sourceType: "commonjs", globals: globals.node } },
 ];

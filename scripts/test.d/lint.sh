@@ -21,11 +21,12 @@ lint_shell() {
 		scripts/lab.d/{ha.sh,grow.sh,freeze.sh,slurm,ha/mounts,ha/step,ha/bin/*} scripts/test.d/{*.sh,exec} .ci/run \
 		scripts/image/{tiny,debian,host,stock,trixie,installer*} scripts/package.d/p* roles/command/deploy/host.sh \
 		scripts/e2e/testdata/{,stock/}*.sh scripts/model/testdata/cdk.sh roles/command/slurm/*.sh \
-		net/linux/testdata/boot-without-ipv6 docs/examples/*/*.sh
+		net/linux/testdata/boot-without-ipv6 docs/examples/*/*.sh scripts/image/{pack,pack.d/*}
 }
 
 lint_python() {
-	local files=(scripts/manual/doctest/*.py docs/examples/slurm/*.py scripts/e2e/testdata/slurm_policy.py)
+	local files=(scripts/manual/doctest/*.py docs/examples/slurm/*.py scripts/e2e/testdata/slurm_policy.py
+		api/lambda/worker/loaders/*.py roles/supervisor/agent/zygote.py)
 	PATH=/usr/bin:$PATH # prefers the versions that the tier installs
 	flake8 --max-line-length 120 "${files[@]}"
 	mypy --strict --ignore-missing-imports --cache-dir "$build/mypy" "${files[@]}"
@@ -41,6 +42,17 @@ lint_scripts() {
 	cp -r scripts/browser/types "$dir/static/vendor"
 	cp scripts/browser/{tsconfig.json,eslint.config.js} "$dir"
 	(cd "$dir" && node_modules/.bin/tsc && node_modules/.bin/eslint --max-warnings 0 static/*.js eslint.config.js)
+	lint_loaders "$dir"
+}
+
+# lint_loaders DIR does the same for the JavaScript that runs in functions.
+lint_loaders() {
+	rm -rf "$1/loaders"
+	mkdir "$1/loaders"
+	cp api/lambda/worker/loaders/*js "$1/loaders"
+	echo '{"extends": "../tsconfig.json", "include": ["*"], "compilerOptions": {"lib": ["es2022"], "types": ["node"]}}' \
+		>"$1/loaders/tsconfig.json"
+	(cd "$1" && node_modules/.bin/tsc -p loaders && node_modules/.bin/eslint --max-warnings 0 loaders/*js)
 }
 
 generated() {

@@ -3,6 +3,7 @@ package worker
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -79,7 +80,7 @@ func (c Client) Invoke(ctx context.Context, call Call, log func(Log)) (Result, e
 	}
 	defer answer.Close()
 	result, err := readAnswer(answer, start, log)
-	if err != nil {
+	if err := cmp.Or(ctx.Err(), err); err != nil {
 		return Result{}, fmt.Errorf("read the guest's answer: %w", err)
 	}
 	answer.Read(make([]byte, 1)) // closing before the end would cost the guest a stream reset

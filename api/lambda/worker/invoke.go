@@ -122,8 +122,10 @@ func (r *run) await(ctx context.Context, p *process, limit time.Duration) (alive
 			r.answer.Write(p.output.take())
 			http.NewResponseController(r.answer).Flush()
 		case o := <-p.outcomes:
-			r.result.Payload, r.result.Failed = o.payload, o.failed
-			return timeout.Stop()
+			if timeout.Stop() {
+				r.result.Payload, r.result.Failed = o.payload, o.failed
+				return true
+			}
 		case <-ctx.Done():
 			r.fail("Runtime.ExitError", "The caller has disconnected")
 			return false

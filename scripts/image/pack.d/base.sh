@@ -1,8 +1,8 @@
 # shellcheck shell=bash disable=SC2154,SC2034 # pack sets here, root and work, and reads members and version
 # The pack base: the kernel, its ramdisk, and the root file system of every service guest.
 
-base_packages=(bash ca-certificates coreutils curl e2fsprogs findutils grep gzip libc-bin libstdc++6 locales mawk netbase
-	sed tar tzdata)
+base_packages=(bash ca-certificates coreutils curl e2fsprogs findutils grep gzip libc-bin libstdc++6 locales mawk
+	netbase sed tar tzdata)
 
 # Those that they depend on come by themselves. Project quotas limit /tmp.
 base_modules=(virtio_pci virtio_blk virtio_console virtio_net virtio_rng erofs isofs quota_v2)

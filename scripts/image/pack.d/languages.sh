@@ -2,8 +2,8 @@
 # The packs of Python and Node.js. Guests mount them at /var/lang, and the file "runtime" has the pack's name.
 
 # The CDK's handlers load these by name.
-sdk_clients=(acm auto-scaling cloudformation cloudwatch cloudwatch-logs ec2 elastic-load-balancing-v2 eventbridge iam kms
-	lambda route-53 s3 secrets-manager sfn sns sqs ssm sts)
+sdk_clients=(acm auto-scaling cloudformation cloudwatch cloudwatch-logs ec2 elastic-load-balancing-v2 eventbridge iam
+	kms lambda route-53 s3 secrets-manager sfn sns sqs ssm sts)
 sdk_libraries=(credential-providers lib-storage s3-request-presigner)
 
 has_conda() {
