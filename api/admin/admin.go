@@ -204,6 +204,7 @@ func (s *Server) Handler() http.Handler {
 	mux.HandleFunc("POST /images", s.importImage)
 	mux.Handle("POST /images/{id}/update-keys", answer(s.updateImageKeys))
 	s.handlePublishedImages(mux)
+	s.handlePacks(mux)
 	HandleOrphans(mux, s.Orphans)
 	mux.Handle("POST /login-links", answer(s.createLoginLink))
 	mux.Handle("POST /hosts/{name}/report", answer(s.reportHost))

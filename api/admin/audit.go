@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -42,7 +43,8 @@ type trailing struct {
 	account     string // that the call concerns
 	findAccount func(*http.Request) string
 
-	parts []part
+	parameters map[string]string // that are not in the URL
+	parts      []part
 }
 
 // A part is what a call has done to one of several accounts. It gets a record of its own, in that account's trail.
@@ -90,6 +92,7 @@ func (s *Server) trailed(h http.Handler) http.Handler {
 			t.account = s.accountConcerned(r)
 		}
 		parameters := map[string]string{}
+		maps.Copy(parameters, t.parameters)
 		given := r.URL.Query()
 		for _, name := range []string{"id", "name", "domain", "kind"} {
 			given.Add(name, r.PathValue(name))

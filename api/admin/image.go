@@ -28,43 +28,56 @@ type Importer func(ctx context.Context, r io.Reader, size int64, kind string,
 // Content is an imported file.
 type Content = cloud.Imported
 
-// Progress is one line of the answer to an import. The last one has Image or Error.
+// Progress is one line of the answer to an import. The last one has Image, Pack or Error.
 type Progress struct {
 	Step  string       `json:"step,omitempty"`
 	Done  int64        `json:"done,omitempty"`
 	Total int64        `json:"total,omitempty"`
 	Image *cloud.Image `json:"image,omitempty"`
+	Pack  *cloud.Pack  `json:"pack,omitempty"`
 	Error *Error       `json:"error,omitempty"`
 
 	Notice string `json:"notice,omitempty"` // for the operator, beside Image
 }
 
-// importImage takes a disk image as the body of a POST, with the parameters that readImport
-// reads. It answers with lines of Progress.
-func (s *Server) importImage(w http.ResponseWriter, r *http.Request) {
-	defer drain(r.Body)
-	rc := http.NewResponseController(w)
-	rc.EnableFullDuplex() // progress goes out while the body comes in; HTTP/1 only lets us ask
-	w.Header().Set("Content-Type", "application/x-ndjson")
-	out := json.NewEncoder(w)
-	var last time.Time
-	say := func(p Progress) {
-		if p.Image == nil && p.Error == nil && p.Done != p.Total && time.Since(last) < 100*time.Millisecond {
+// last reports whether p ends an answer.
+func (p *Progress) last() bool { return p.Image != nil || p.Pack != nil || p.Error != nil }
+
+// importer serves an audited action that takes a file as the body of a POST. It answers with lines of Progress, of
+// which do returns the last.
+func importer(
+	action string, do func(context.Context, *http.Request, func(step string, done, total int64)) (Progress, error),
+) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		defer drain(r.Body)
+		rc := http.NewResponseController(w)
+		rc.EnableFullDuplex() // progress goes out while the body comes in; HTTP/1 only lets us ask
+		w.Header().Set("Content-Type", "application/x-ndjson")
+		out := json.NewEncoder(w)
+		var last time.Time
+		say := func(p Progress) {
+			if !p.last() && p.Done != p.Total && time.Since(last) < 100*time.Millisecond {
+				return
+			}
+			last = time.Now()
+			out.Encode(p)
+			rc.Flush()
+		}
+		done, err := do(audited(r, action), r, func(step string, done, total int64) {
+			say(Progress{Step: step, Done: done, Total: total})
+		})
+		if err != nil {
+			failed(r, err)
+			say(Progress{Error: errorOf(err)})
 			return
 		}
-		last = time.Now()
-		out.Encode(p)
-		rc.Flush()
+		say(done)
 	}
-	done, err := s.doImport(audited(r, "ImportImage"), r, func(step string, done, total int64) {
-		say(Progress{Step: step, Done: done, Total: total})
-	})
-	if err != nil {
-		failed(r, err)
-		say(Progress{Error: errorOf(err)})
-		return
-	}
-	say(done)
+}
+
+// importImage takes a disk image, with the parameters that readImport reads.
+func (s *Server) importImage(w http.ResponseWriter, r *http.Request) {
+	importer("ImportImage", s.doImport)(w, r)
 }
 
 // An importRequest says what image to make of a file.

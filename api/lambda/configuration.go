@@ -128,7 +128,7 @@ func (s *server) setRuntime(ctx context.Context, rx store.Rx, v *lambda.Version,
 			"This cloud has no other runtimes.", cloud.Clip(runtime), strings.Join(runtimes, ", "))
 	}
 	v.Runtime = runtime
-	err := s.Guests.CheckPack(ctx, rx, packOf(runtime))
+	err := s.Guests.CheckPack(ctx, rx, lambda.PackOf(runtime))
 	if f, ok := errors.AsType[*cloud.Fault](err); ok && f.Code == serviceguest.NoPack {
 		return invalid("The runtime %s is not available. %s", runtime, f.Msg)
 	}

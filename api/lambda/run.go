@@ -72,17 +72,9 @@ func (s *server) run(ctx context.Context, c call) (*outcome, error) {
 	return &outcome{result, log.tail, trace}, nil
 }
 
-// packOf returns the pack that has a runtime, or "" if the function brings its own.
-func packOf(runtime string) string {
-	if strings.HasPrefix(runtime, "provided") {
-		return ""
-	}
-	return runtime
-}
-
 func (s *server) poolFunction(v *lambda.Version) *pool.Function {
 	f := &pool.Function{Account: v.AccountID, ARN: v.ARN, Version: v.Qualifier(), Revision: v.Revision,
-		Pack: packOf(v.Runtime), MemoryMiB: int(v.MemoryMiB), TmpMiB: int(v.StorageMiB),
+		Pack: lambda.PackOf(v.Runtime), MemoryMiB: int(v.MemoryMiB), TmpMiB: int(v.StorageMiB),
 		Load:        func(ctx context.Context, w pool.Worker) error { return s.loadInto(ctx, w, v) },
 		Credentials: func(ctx context.Context) (worker.Credentials, error) { return s.credentials(ctx, v) }}
 	if v.VPC != nil {

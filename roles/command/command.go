@@ -109,7 +109,7 @@ func newApp(out io.Writer, p Program) *cli.Command {
 			zoneCommand(),
 			eventsCommand(), explainCommand(), frontEndCommand(), reportCommand(p), selinuxCommand(p),
 			imageCommand(), installCommand(), instanceCommand(), instancesCommand(), membersCommand(),
-			metricsCommand(), nodeCommand(p), orphanCommand(), printCommand(), purgeCommand(p), pxeCommand(),
+			metricsCommand(), nodeCommand(p), orphanCommand(), packCommand(), printCommand(), purgeCommand(p), pxeCommand(),
 			replayCommand(), restoreCommand(p), setupCommand(), shutdownCommand(p.ShutDown), slaCommand(), storageCommand(p),
 			statusCommand(),
 			tasksCommand(), tokenCommand(), topCommand(), traceCommand(), uninstallCommand(), upgradeCommand(),

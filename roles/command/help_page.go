@@ -22,7 +22,7 @@ var mainHelp = []struct {
 	{"Get started", []helpLine{
 		{"sim setup", "run a simulated cloud; make this host a real one"},
 		{"credentials console", "print an access key; a link to the web console"},
-		{"image cdk-template", "import and publish images; bootstrap the AWS CDK"},
+		{"image pack cdk-template", "import images; Lambda runtimes; bootstrap the CDK"},
 	}},
 	{"Monitor and troubleshoot", []helpLine{
 		{"status", "show health, capacity, backups and work in progress"},

@@ -73,6 +73,14 @@ func Quota(ctx context.Context, rx store.Rx, account, kind string) (limit, used 
 	return limits.OfQuota(q), all[kind], err
 }
 
+// PackOf returns the pack that has a runtime, or "" if the function brings its own.
+func PackOf(runtime string) string {
+	if strings.HasPrefix(runtime, "provided") {
+		return ""
+	}
+	return runtime
+}
+
 // unqualified removes the version or alias from the ARN of one.
 func unqualified(arn string) string {
 	base, _, _ := strings.CutLast(arn, ":")

@@ -1,0 +1,121 @@
+package admin
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/module/ec2"
+	"eucad/store/module/lambda"
+)
+
+// PacksPath is the route of the packs that service guests boot from.
+const PacksPath = "/packs"
+
+// A Pack is an installed pack and its use.
+type Pack struct {
+	cloud.Pack
+	Functions int // of which a version needs it
+	Guests    int // that have it, or a pack that it has replaced
+}
+
+// SizeBytes returns the size of all its files.
+func (p *Pack) SizeBytes() int64 { return p.Image.SizeBytes + p.Kernel.SizeBytes + p.Initrd.SizeBytes }
+
+func (s *Server) handlePacks(mux *http.ServeMux) {
+	mux.HandleFunc("POST "+PacksPath, importer("ImportPack", s.importPack))
+	mux.Handle("GET "+PacksPath, answer(s.listPacks))
+	mux.Handle("DELETE "+PacksPath+"/{name}", answer(s.removePack))
+}
+
+// readPacks returns the packs by name, including those that functions need but that are missing.
+func readPacks(ctx context.Context, rx store.Rx) (map[string]*Pack, error) {
+	packs := map[string]*Pack{}
+	pack := func(name string) *Pack {
+		if packs[name] == nil {
+			packs[name] = &Pack{Pack: cloud.Pack{Name: name}}
+		}
+		return packs[name]
+	}
+	installed, err := ec2.Packs(ctx, rx)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range installed {
+		pack(p.Name).Pack = p
+	}
+	delete(packs, cloud.SupervisorPack) // it is part of eucad
+	versions, err := lambda.Versions.All(ctx, rx)
+	if err != nil {
+		return nil, err
+	}
+	counted := map[[2]string]bool{}
+	for _, v := range versions {
+		for _, name := range packsOf(lambda.PackOf(v.Runtime)) {
+			if use := [2]string{name, v.FunctionARN()}; !counted[use] {
+				counted[use] = true
+				pack(name).Functions++
+			}
+		}
+	}
+	guests, err := serviceGuests(ctx, rx)
+	for _, i := range guests {
+		for _, name := range packsOf(i.Service.Pack) {
+			if p := packs[name]; p != nil {
+				p.Guests++
+			}
+		}
+	}
+	return packs, err
+}
+
+// packsOf returns the packs of a guest with a runtime's pack, which may be "".
+func packsOf(runtime string) []string {
+	if runtime == "" {
+		return []string{cloud.BasePack}
+	}
+	return []string{cloud.BasePack, runtime}
+}
+
+// Installed reports whether the cloud has the pack. Otherwise only functions name it.
+func (p *Pack) Installed() bool { return p.Image.Hash != "" }
+
+func (s *Server) listPacks(r *http.Request) (all []Pack, err error) {
+	all = []Pack{}
+	err = s.DB.Read(r.Context(), func(rx store.Rx) error {
+		packs, err := readPacks(r.Context(), rx)
+		for _, name := range slices.Sorted(maps.Keys(packs)) {
+			all = append(all, *packs[name])
+		}
+		return err
+	})
+	return all, err
+}
+
+// removePack refuses a pack that functions need, unless the parameter force is true.
+func (s *Server) removePack(r *http.Request) (removed Pack, err error) {
+	ctx, name := audited(r, "RemovePack"), r.PathValue("name")
+	err = s.DB.Write(ctx, func(tx store.Tx) error {
+		packs, err := readPacks(ctx, tx.Rx)
+		if err != nil {
+			return err
+		}
+		p := packs[name]
+		if p == nil || !p.Installed() {
+			return cloud.Faultf("InvalidPack.NotFound", "The pack %q is not installed. See: eucad pack list", name)
+		}
+		if p.Functions > 0 && r.FormValue("force") != "true" {
+			return cloud.Faultf("InvalidPack.InUse", "The pack %s is used by %s, whose calls would fail. "+
+				"To remove it anyway, add --force.", name, Plural(p.Functions, "function"))
+		}
+		removed = *p
+		if err := ec2.DeletePack(ctx, tx, name); err != nil {
+			return err
+		}
+		return tx.Audit(ctx)
+	})
+	return removed, err
+}
