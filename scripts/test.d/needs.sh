@@ -28,6 +28,19 @@ need_distros() { scripts/image/trixie --server >/dev/null; }
 need_selinux() { scripts/image/selinux >/dev/null && scripts/image/trixie >/dev/null; }
 need_stock() { scripts/image/stock >/dev/null; }
 
+need_packs() {
+	local name file
+	has micromamba || return 0 # the tests say why they skip
+	# shellcheck disable=SC2046 # a list of names
+	packages $(scripts/image/pack --packages)
+	mkdir -p "$build/packs"
+	for name in base python3.13 nodejs26.x; do
+		file=$build/packs/$name.pack
+		[ -e "$file" ] && [ -z "$(find scripts/image/pack* -newer "$file")" ] ||
+			scripts/image/pack --build "$build/image" "$name" "$file"
+	done
+}
+
 need_workloads() {
 	packages osslsigncode xorriso
 	# Installing shim would change this machine's boot loader.

@@ -24,6 +24,7 @@ guides    | long   | dig guests hosts | docs/README.md docs/start docs/use docs/
 site      | long   | guests hosts distros proxy selinux | net/linux roles/command/deploy roles/frontend/selfcheck roles/host roles/testguest scripts/image/trixie scripts/package* scripts/up store/base/distro *selinux* *diskless* | eucad selftest, shared and diskless hosts, proxies, Debian 13, SELinux, a stand-in for Enterprise Linux with rpm and dnf
 slurm     | long   | guests slurm | roles/node/lend *slurm* | Real Slurm lends nodes, takes them back despite faults, and bursts into the cloud
 workloads | long   | guests hosts browser tofu kubernetes workloads plugin | api/imds hyper/disk hyper/guestsetup hyper/libvirt roles/node roles/frontend/transfer scripts/image/debian* scripts/test.d/kubernetes.sh docs/*kubernetes* | Unchanged software in Debian guests, Kubernetes, imported machines, TPMs, site networks, hibernation, frozen snapshots
+functions | long   | guests packs cdk tofu | api/lambda api/serviceguest hyper/control hyper/libvirt roles/supervisor scripts/image/pack* scripts/e2e/function* | Lambda functions in real guests: each runtime, faults, OpenTofu and the CDK
 long      | long   | clients pooler resolved browser glewlwyd tofu guests | api/cloudformation api/console/cache api/integration/growth api/query roles/frontend/control roles/frontend/deliver roles/replay roles/sim store/backup store/migrate store/module store/object store/sql store/traffic scripts/model | Longer random tests and simulations, the growth of costs, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
 soak      | long   | tofu browser guests hosts | hyper/libvirt net/linux roles/cluster roles/node store/base/crash scripts/e2e/crash* | The guests tier in full size, with six times as many crash points
 slowrace  | long   | clients | hyper/disk net/linux net/nft api/console/integration roles/command roles/loop roles/replay roles/sim store/backup | The race detector on the network driver, disk images, backups, commands, the console, simulations, clients, bulk tests and packages without concurrency
@@ -184,6 +185,7 @@ tier_install() { timed "testing installations" run_required install; }
 tier_guides() { timed "following the manual" run_required guides; }
 tier_site() { timed "sharing the hosts of a site" run_required site; }
 tier_slurm() { timed "sharing nodes with Slurm" run_required slurm; }
+tier_functions() { timed "running functions in real guests" run_required functions; }
 tier_soak() { tier_guests; }
 
 tier_bench() {

@@ -33,6 +33,7 @@ const (
 	Long     Tier = "long"
 
 	Workloads Tier = "workloads"
+	Functions Tier = "functions"
 )
 
 func current() Tier { return Tier(os.Getenv("EUCAD_TIER")) }

@@ -1,0 +1,5 @@
+module hello
+
+go 1.27
+
+require github.com/aws/aws-lambda-go v1.55.1
