@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"strings"
 	"time"
 
@@ -75,7 +76,7 @@ func (s *server) run(ctx context.Context, c call) (*outcome, error) {
 func (s *server) poolFunction(v *lambda.Version) *pool.Function {
 	f := &pool.Function{Account: v.AccountID, ARN: v.ARN, Version: v.Qualifier(), Revision: v.Revision,
 		Pack: lambda.PackOf(v.Runtime), MemoryMiB: int(v.MemoryMiB), TmpMiB: int(v.StorageMiB),
-		Load:        func(ctx context.Context, w pool.Worker) error { return s.loadInto(ctx, w, v) },
+		Load:        func(ctx context.Context, g *serviceguest.Guest, w pool.Worker) error { return s.loadInto(ctx, g, w, v) },
 		Credentials: func(ctx context.Context) (worker.Credentials, error) { return s.credentials(ctx, v) }}
 	if v.VPC != nil {
 		f.Network = serviceguest.Network{Subnets: v.VPC.Subnets, Groups: v.VPC.Groups, Manager: v.FunctionARN(),
@@ -85,10 +86,15 @@ func (s *server) poolFunction(v *lambda.Version) *pool.Function {
 }
 
 // loadInto sends a guest its function.
-func (s *server) loadInto(ctx context.Context, w pool.Worker, v *lambda.Version) error {
+func (s *server) loadInto(ctx context.Context, g *serviceguest.Guest, w pool.Worker, v *lambda.Version) error {
 	env, err := v.Variables(s.DB)
 	if err != nil {
 		return err
+	}
+	if !g.AWSNames { // or its SDK would send the role's credentials to Amazon
+		own := env
+		env = map[string]string{"AWS_ENDPOINT_URL": s.Site.Endpoint}
+		maps.Copy(env, own)
 	}
 	var archives []io.Reader
 	for _, code := range v.Archives() {

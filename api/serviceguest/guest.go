@@ -27,6 +27,7 @@ const startTime = 5 * time.Minute
 // A Guest is a service guest of this process. Its RoundTrip calls the supervisor.
 type Guest struct {
 	ID, Tenant string
+	AWSNames   bool // AWS's host names lead to this cloud in its VPC
 
 	keeper *Keeper
 	cpus   int

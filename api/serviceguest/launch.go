@@ -88,6 +88,11 @@ func (k *Keeper) launch(ctx context.Context, tx store.Tx, s *Spec, g *Guest) err
 		cloud.Event{Kind: cloud.EventPlaced, At: tx.Now(), Boot: 1, Choice: &choice.Choice}); err != nil {
 		return err
 	}
+	vpc, _, err := ec2.Vpcs.Find(ctx, tx, i.VpcID)
+	if err != nil {
+		return err
+	}
+	g.AWSNames = vpc.AWSNames.On()
 	g.sessionEpoch, g.mac, g.trusted = tenant.SessionEpoch, nic.MAC, ca.Trusted()
 	k.register(g) // the next launch must count it, even if they share a commit
 	return nil

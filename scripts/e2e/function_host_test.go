@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
+	"eucad/roles/config"
 	"eucad/scripts/tier"
 )
 
@@ -34,7 +36,8 @@ func newFunctionHost(t testing.TB, packs ...string) *functionHost {
 	for _, name := range append(packs, "base") {
 		files = append(files, packFile(t, name))
 	}
-	h := &functionHost{host: newHost(t), files: t.TempDir()}
+	h := &functionHost{files: t.TempDir(), host: newHost(t, "--aws-names", config.DefaultAWSNames,
+		"--region", config.DefaultRegion, "--zones", strconv.Itoa(config.DefaultZones))}
 	h.ok(h.eucad, append([]string{"pack", "import", "--dir", h.dir}, files...)...)
 	h.role = h.text("iam create-role --role-name run --query Role.Arn --assume-role-policy-document",
 		`{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "sts:AssumeRole",

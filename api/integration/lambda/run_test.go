@@ -257,12 +257,15 @@ func TestGuestsFollowTheCloud(t *testing.T) {
 		subnet := s.Root.Query("ec2:CreateSubnet", "VpcId", vpc, "CidrBlock", "10.9.1.0/24").OK().Field("subnetId")
 		group := s.Root.Query("ec2:CreateSecurityGroup", "VpcId", vpc, "GroupName", "g", "GroupDescription", "g").Field("groupId")
 		s.run("inside", func(c lambdatest.Call) ([]byte, error) {
+			if _, ok := c.Function.Env["AWS_ENDPOINT_URL"]; !ok {
+				return nil, errors.New("in a VPC without AWS's host names, its SDK would call Amazon")
+			}
 			time.Sleep(20 * time.Second)
 			return whereItRuns(c)
 		}, func(in *wire.CreateFunctionInput) {
 			in.VpcConfig = &wire.VpcConfig{SubnetIds: []string{subnet}, SecurityGroupIds: []string{group}}
 		})
-		first := s.invoke("inside", "").OK().Body
+		first := s.invoke("inside", "").OK("i-").Body
 		r := s.Root.Query("ec2:DescribeNetworkInterfaces").OK("<interfaceType>lambda<", "10.9.1.")
 		if strings.Contains(r.Body, first) {
 			t.Errorf("the interface shows its guest: %s", r.Body)

@@ -146,7 +146,7 @@ func (p *Pool) startHost(g *group) (_ *host, release func(), _ error) {
 	w, release := p.connect(guest)
 	ctx, cancel := context.WithTimeout(p.life, loadTime)
 	defer cancel()
-	if err := g.Load(ctx, w); err != nil {
+	if err := g.Load(ctx, guest, w); err != nil {
 		guest.End("it could not load its function: " + err.Error())
 		release()
 		return nil, nil, err

@@ -47,7 +47,7 @@ type Function struct {
 	MemoryMiB, TmpMiB int
 	Network           serviceguest.Network
 
-	Load        func(context.Context, Worker) error
+	Load        func(context.Context, *serviceguest.Guest, Worker) error
 	Credentials func(context.Context) (worker.Credentials, error)
 }
 
