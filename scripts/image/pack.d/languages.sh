@@ -10,9 +10,10 @@ has_conda() {
 	command -v micromamba >/dev/null
 }
 
-# debian_runtimes prints the names of the packs that this host's Debian can fill.
+# debian_runtimes prints the names of the packs that this host's Debian can fill. The versions that are
+# installed on the host may come from elsewhere, so they do not count.
 debian_runtimes() {
-	versions python3 nodejs | sed -E 's/^python3=(3\.[0-9]+).*/python\1/; s/^nodejs=([0-9]+).*/nodejs\1.x/'
+	closure python3 nodejs | sed -En 's/^python3=(3\.[0-9]+).*/python\1/p; s/^nodejs=([0-9]+).*/nodejs\1.x/p' | sort -r
 }
 
 # from_conda SPEC... fills the pack from conda-forge.
