@@ -32,8 +32,8 @@ func Main() {
 	}
 	unix.Umask(0o022)
 	a := &agent{booted: make(chan struct{}), sandbox: newSandbox()}
-	env := map[string]string{"SSL_CERT_FILE": bundleFile, "AWS_CA_BUNDLE": bundleFile, "NODE_EXTRA_CA_CERTS": cloudCAFile}
-	a.config = worker.Config{Root: "/", Spool: scratchDir, Sandbox: a.sandbox, Interpreter: a.interpreter, Env: env}
+	a.config = worker.Config{Root: "/", Spool: scratchDir, Sandbox: a.sandbox, Interpreter: a.interpreter,
+		Env: trustVariables}
 	a.worker = worker.New(a.config)
 	go func() {
 		a.bootErr = a.boot()

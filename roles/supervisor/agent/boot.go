@@ -48,6 +48,7 @@ func (a *agent) boot() error {
 		os.Symlink("/proc/self/fd", "/dev/fd"),
 		os.Symlink("fd/0", "/dev/stdin"), os.Symlink("fd/1", "/dev/stdout"), os.Symlink("fd/2", "/dev/stderr"),
 		write(passwdFile, "root:x:0:0::/root:/bin/sh\n"),
+		trust(""), // Debian 13's boto3 cannot be imported without CAs
 		a.mountRuntime(),
 	)
 	if err != nil {

@@ -35,18 +35,20 @@ const (
 	leaseWait  = time.Minute
 )
 
+// trustVariables also reach the libraries that bring their own list of CAs.
+var trustVariables = map[string]string{"SSL_CERT_FILE": bundleFile, "AWS_CA_BUNDLE": bundleFile,
+	"REQUESTS_CA_BUNDLE": bundleFile, "NODE_EXTRA_CA_CERTS": cloudCAFile}
+
 func (a *agent) configure(id control.Identity) error {
 	if err := reseed(id.Entropy); err != nil {
 		return fmt.Errorf("reseed the kernel's generator: %w", err)
 	}
 	now := unix.NsecToTimespec(id.Time.UnixNano())
-	public, err := os.ReadFile("/etc/ssl/public.crt")
-	err = errors.Join(err,
+	err := errors.Join(
 		unix.ClockSettime(unix.CLOCK_REALTIME, &now),
 		unix.Sethostname([]byte(id.Hostname)),
 		write(hostsFile, "127.0.0.1 localhost "+id.Hostname+"\n"),
-		write(cloudCAFile, id.CA),
-		write(bundleFile, id.CA+"\n"+string(public)),
+		trust(id.CA),
 		write(bootIDFile, uuid.NewString()+"\n"),
 		bind(bootIDFile, "/proc/sys/kernel/random/boot_id"),
 		prepareLinks(id.MAC),
@@ -64,6 +66,12 @@ func (a *agent) configure(id control.Identity) error {
 		return errors.Join(unix.Sysinfo(&info), a.worker.Prestart(a.runtime, int(info.Totalram>>20)))
 	})
 	return g.Wait()
+}
+
+// trust writes the files that trustVariables name.
+func trust(cloudCA string) error {
+	public, err := os.ReadFile("/etc/ssl/public.crt")
+	return errors.Join(err, write(cloudCAFile, cloudCA), write(bundleFile, cloudCA+"\n"+string(public)))
 }
 
 // reseed makes the kernel's random numbers differ from those of all other clones, at once.

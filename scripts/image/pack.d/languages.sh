@@ -67,7 +67,7 @@ fill_nodejs() {
 	version=$(jq -r 'select(.Name == "nodejs") | .Version | match("[0-9.]+").string' "$work/packages")
 	mkdir "$work/sdk"
 	PATH=$path npm install --prefix "$work/sdk" --loglevel error --ignore-scripts --no-audit --no-fund \
-		"${sdk_clients[@]/#/@aws-sdk/client-}" "${sdk_libraries[@]/#/@aws-sdk/}" >&2
+		--no-update-notifier "${sdk_clients[@]/#/@aws-sdk/client-}" "${sdk_libraries[@]/#/@aws-sdk/}" >&2
 	jq '.packages | to_entries[] | select(.key | contains("node_modules/")) |
 		{Name: (.key | sub(".*node_modules/"; "")), Version: .value.version, License: .value.license, Source: "npm"}' \
 		"$work/sdk/package-lock.json" >>"$work/packages"
