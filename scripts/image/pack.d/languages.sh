@@ -10,9 +10,10 @@ has_conda() {
 	command -v micromamba >/dev/null
 }
 
-# debian_runtimes prints the names of the packs that this host's Debian can fill.
+# debian_runtimes prints the names of the packs that this host's Debian can fill. The versions that are
+# installed on the host may come from elsewhere, so they do not count.
 debian_runtimes() {
-	versions python3 nodejs | sed -E 's/^python3=(3\.[0-9]+).*/python\1/; s/^nodejs=([0-9]+).*/nodejs\1.x/'
+	closure python3 nodejs | sed -En 's/^python3=(3\.[0-9]+).*/python\1/p; s/^nodejs=([0-9]+).*/nodejs\1.x/p' | sort -r
 }
 
 # from_conda SPEC... fills the pack from conda-forge.
@@ -66,7 +67,7 @@ fill_nodejs() {
 	version=$(jq -r 'select(.Name == "nodejs") | .Version | match("[0-9.]+").string' "$work/packages")
 	mkdir "$work/sdk"
 	PATH=$path npm install --prefix "$work/sdk" --loglevel error --ignore-scripts --no-audit --no-fund \
-		"${sdk_clients[@]/#/@aws-sdk/client-}" "${sdk_libraries[@]/#/@aws-sdk/}" >&2
+		--no-update-notifier "${sdk_clients[@]/#/@aws-sdk/client-}" "${sdk_libraries[@]/#/@aws-sdk/}" >&2
 	jq '.packages | to_entries[] | select(.key | contains("node_modules/")) |
 		{Name: (.key | sub(".*node_modules/"; "")), Version: .value.version, License: .value.license, Source: "npm"}' \
 		"$work/sdk/package-lock.json" >>"$work/packages"
