@@ -55,6 +55,9 @@ type Delivery struct {
 	// Explain adds EventBridge's attributes to a dead letter.
 	Explain bool `json:",omitempty"`
 
+	// DryRun makes Send only ask a function whether it would take the call.
+	DryRun bool `json:"-"`
+
 	// The queue sets these.
 	ID       string
 	Created  time.Time

@@ -61,7 +61,7 @@ func Temporary(err error) bool {
 
 // Each service has its own spelling of these codes.
 func isThrottling(err error) bool {
-	return containsAny(cloud.FaultCode(err), "Throttl", "LimitExceeded", "OverLimit")
+	return containsAny(cloud.FaultCode(err), "Throttl", "LimitExceeded", "OverLimit", "TooManyRequests")
 }
 
 func containsAny(s string, parts ...string) bool {
@@ -86,6 +86,8 @@ func Describe(err error) (code, message string) {
 		return "NO_PERMISSIONS", f.Msg
 	case containsAny(f.Code, "NotFound", "NotExist", "NonExistent"):
 		return "NO_RESOURCE", f.Msg
+	case f.Code == "InvalidRequestContentException":
+		return "INVALID_JSON", f.Msg
 	case isThrottling(err):
 		return "THROTTLING", f.Msg
 	default:

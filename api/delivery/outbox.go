@@ -164,10 +164,14 @@ func (m *mover) move(ctx context.Context, entries []outbox.Entry) (last string, 
 	return last, err
 }
 
-// FromMessage returns the delivery of a message.
+// FromMessage returns the delivery of a message. One without a Target is work for its own service, which
+// registers a Sender under its principal.
 func FromMessage(m outbox.Message) Delivery {
 	d := Delivery{Account: m.Account, Service: m.Service, SourceARN: m.SourceARN, RoleARN: m.RoleARN, Origin: m.Origin,
-		Target: m.Target, Subject: m.Subject, Body: m.Body, Note: []byte(m.Note)}
+		Target: m.Target, Subject: m.Subject, Body: m.Body, Note: []byte(m.Note), TraceHeader: m.TraceHeader}
+	if m.Target == "" { // it is no ARN, so that it gets the workers for slow targets
+		d.Kind, d.Target = m.Service, m.Service+" "+m.SourceARN
+	}
 	if !m.Unordered {
 		d.Order = m.SourceARN
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	lambda "eucad/api/lambda/wire"
 	"eucad/api/service"
 	sns "eucad/api/sns/wire"
 	sqs "eucad/api/sqs/wire"
@@ -75,11 +74,5 @@ func (q *Queue) sendToTopic(ctx context.Context, d *Delivery) error {
 			StringValue: service.Optional(a.Value), BinaryValue: a.Binary}
 	}
 	_, err := service.Call[sns.PublishOutput](ctx, q.deps.Client, in, "")
-	return err
-}
-
-func (q *Queue) sendToFunction(ctx context.Context, d *Delivery) error {
-	_, err := service.Call[lambda.InvokeOutput](ctx, q.deps.Client,
-		&lambda.InvokeInput{FunctionName: &d.Target, InvocationType: new("Event"), Payload: []byte(d.Body)}, "")
 	return err
 }
