@@ -46,6 +46,7 @@ func (s *Server) withAlarms(svc service.Service, deliveries *delivery.Queue, sca
 		svc.Permissions[name] = authz.InHandler("cloudwatch:" + name)
 	}
 	deliveries.Observe(servicePrincipal, a.recordDelivery)
+	deliveries.Observe(functionPrincipal, a.recordDelivery)
 	e := &evaluator{alarmServer: a, series: s.Series}
 	svc.Controllers = append(svc.Controllers, a.actionController())
 	svc.Loops = append(svc.Loops,

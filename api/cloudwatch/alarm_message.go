@@ -16,7 +16,10 @@ import (
 	"eucad/store/module/series"
 )
 
-const servicePrincipal = "cloudwatch.amazonaws.com"
+const (
+	servicePrincipal  = "cloudwatch.amazonaws.com"
+	functionPrincipal = "lambda.alarms.cloudwatch.amazonaws.com" // in the policies of functions
+)
 
 type object = cloudwatch.Object
 
@@ -41,9 +44,21 @@ func notification(a *cloudwatch.Alarm, old cloudwatch.State, region, topic strin
 	} else {
 		body["Trigger"] = triggerMessage(a.Config.Metric)
 	}
-	note, _ := json.Marshal(receipt{a.Subject(), a.Status.Since}) // it cannot fail
 	return outbox.Message{Account: a.AccountID, Service: servicePrincipal, SourceARN: a.ARN, Target: topic,
-		Subject: subjectOf(a, region), Body: string(body.JSON()), Note: string(note)}
+		Subject: subjectOf(a, region), Body: string(body.JSON()), Note: receiptOf(a)}
+}
+
+// invocation returns AWS's event for a function.
+func invocation(a *cloudwatch.Alarm, old cloudwatch.Status, region, function string) outbox.Message {
+	body := object{"source": "aws.cloudwatch", "alarmArn": a.ARN, "accountId": a.AccountID, "region": region,
+		"time": cloudwatch.Timestamp(a.Status.Since), "alarmData": cloudwatch.StateEvent(a, old).Detail}
+	return outbox.Message{Account: a.AccountID, Service: functionPrincipal, SourceARN: a.ARN, Target: function,
+		Body: string(body.JSON()), Note: receiptOf(a)}
+}
+
+func receiptOf(a *cloudwatch.Alarm) string {
+	note, _ := json.Marshal(receipt{a.Subject(), a.Status.Since}) // it cannot fail
+	return string(note)
 }
 
 // subjectOf stays within SNS's limit.

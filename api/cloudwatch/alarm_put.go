@@ -8,6 +8,7 @@ import (
 
 	"eucad/api/authz"
 	"eucad/api/cloudwatch/wire"
+	"eucad/api/delivery"
 	"eucad/api/query"
 	"eucad/api/service"
 	"eucad/api/service/tags"
@@ -96,8 +97,9 @@ func (s *alarmServer) parseCompositeAlarm(ctx context.Context, in *wire.PutCompo
 	return &alarmRequest{*in.AlarmName, tags.From(in.Tags), c}, s.checkActions(service.Account(ctx), &c)
 }
 
-func isTopic(arn string) bool  { return strings.HasPrefix(arn, "arn:aws:sns:") }
-func isPolicy(arn string) bool { return strings.HasPrefix(arn, "arn:aws:autoscaling:") }
+func isTopic(arn string) bool    { return strings.HasPrefix(arn, "arn:aws:sns:") }
+func isFunction(arn string) bool { return strings.HasPrefix(arn, "arn:aws:lambda:") }
+func isPolicy(arn string) bool   { return strings.HasPrefix(arn, "arn:aws:autoscaling:") }
 
 // checkActions refuses the actions that could never run. As on AWS, their targets need not exist yet.
 func (s *alarmServer) checkActions(account string, c *cloudwatch.Config) error {
@@ -106,17 +108,18 @@ func (s *alarmServer) checkActions(account string, c *cloudwatch.Config) error {
 		verb, colons := instanceVerb(action), strings.Count(a.Resource, ":")
 		topic := isTopic(action) && complete && colons == 0
 		policy := isPolicy(action) && colons >= 3 && strings.HasPrefix(a.Resource, "scalingPolicy:")
+		function := delivery.IsFunction(action, a.Region)
 		switch {
-		case !topic && !policy && verb == "":
-			return cloudwatch.Invalid("The action %s is not supported. Use an SNS topic, a scaling policy or an EC2 "+
-				"action.", action)
+		case !topic && !policy && !function && verb == "":
+			return cloudwatch.Invalid("The action %s is not supported. Use an SNS topic, a function, a scaling policy or "+
+				"an EC2 action.", action)
 		case a.Region != s.Site.Region:
 			return cloudwatch.Invalid("Invalid region %s specified. Only %s is supported.", a.Region, s.Site.Region)
 		case topic && strings.HasSuffix(action, ".fifo"):
 			return cloudwatch.Invalid("An alarm cannot notify a FIFO topic.")
-		case topic:
+		case topic, function:
 		case c.Metric == nil:
-			return cloudwatch.Invalid("The actions of a composite alarm must be SNS topics.")
+			return cloudwatch.Invalid("The actions of a composite alarm must be SNS topics or functions.")
 		case a.Service != "automate" && a.Account != account:
 			return cloudwatch.Invalid("The action %s belongs to another account.", action)
 		case verb != "" && c.Metric.InstanceID() == "":

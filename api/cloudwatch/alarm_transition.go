@@ -45,7 +45,7 @@ func (s *alarmServer) apply(ctx context.Context, tx store.Tx, decisions []decisi
 		if d.status == nil {
 			continue
 		}
-		old := d.alarm.Status.State
+		old := d.alarm.Status
 		if err := transition(ctx, tx, d.alarm, *d.status); err != nil {
 			return err
 		}
@@ -85,11 +85,13 @@ func transition(ctx context.Context, tx store.Tx, a *cloudwatch.Alarm, status cl
 }
 
 // startActions stores the notifications and EC2 actions of an alarm's current state.
-func (s *alarmServer) startActions(ctx context.Context, tx store.Tx, a *cloudwatch.Alarm, old cloudwatch.State) error {
+func (s *alarmServer) startActions(ctx context.Context, tx store.Tx, a *cloudwatch.Alarm, old cloudwatch.Status) error {
 	for _, arn := range enabledActions(a, a.Status.State) {
 		var err error
 		if isTopic(arn) {
-			err = outbox.Send(ctx, tx, notification(a, old, s.Site.Region, arn))
+			err = outbox.Send(ctx, tx, notification(a, old.State, s.Site.Region, arn))
+		} else if isFunction(arn) {
+			err = outbox.Send(ctx, tx, invocation(a, old, s.Site.Region, arn))
 		} else if !isPolicy(arn) {
 			err = a.StartInstanceAction(ctx, tx, arn)
 		}
@@ -122,7 +124,7 @@ func relatives(
 func (s *alarmServer) updateComposite(
 	ctx context.Context, tx store.Tx, a *cloudwatch.Alarm, status cloudwatch.Status, suppressor cloudwatch.State,
 ) (err error) {
-	changed := status.State != a.Status.State
+	old, changed := a.Status, status.State != a.Status.State
 	a.Suppression = a.Config.Composite.Suppress(a.Suppression, suppressor, changed, tx.Now())
 	if changed {
 		a.Suppression.From = a.Status.State
@@ -139,5 +141,8 @@ func (s *alarmServer) updateComposite(
 	if err != nil || from == "" {
 		return err
 	}
-	return s.startActions(ctx, tx, a, from)
+	if from != old.State { // the actions were suppressed, and only that state was kept
+		old = cloudwatch.Status{State: from, Since: old.Since}
+	}
+	return s.startActions(ctx, tx, a, old)
 }

@@ -6,7 +6,6 @@ import (
 
 	"eucad/api/service"
 	"eucad/store"
-	"eucad/store/base/arn"
 	"eucad/store/module/cloudwatch"
 )
 
@@ -17,9 +16,9 @@ func listWork(ctx context.Context, rx store.Rx, account string) (all []service.W
 		if len(operationsOf(&a.Config)) > 0 {
 			all = append(all, service.Work{Kind: "alarm action", Name: a.Name, Origin: a.Config.Origin})
 		}
-		topics := slices.DeleteFunc(a.Config.AllActions(), func(to string) bool { return arn.Parse(to).Service != "sns" })
-		if len(topics) > 0 {
-			all = append(all, service.Work{Kind: "alarm notification", Name: a.Name, Targets: topics})
+		targets := slices.DeleteFunc(a.Config.AllActions(), func(to string) bool { return !isTopic(to) && !isFunction(to) })
+		if len(targets) > 0 {
+			all = append(all, service.Work{Kind: "alarm notification", Name: a.Name, Targets: targets})
 		}
 	}
 	return all, err

@@ -32,7 +32,7 @@ type event struct {
 
 	scheduled string // the ARN of the only rule that it triggers
 	forwarded bool   // from another bus
-	trace     string // for targets that are queues
+	trace     string // for its targets
 
 	// route sets these.
 	json     transform.Value
@@ -42,7 +42,7 @@ type event struct {
 func (s *server) newEvent(id string, e outbox.Event, detail string) *event {
 	return &event{Version: "0", ID: id, DetailType: e.DetailType, Source: e.Source, Account: e.Account,
 		Time: e.Time.UTC().Format(time.RFC3339), Region: s.Site.Region, Resources: append([]string{}, e.Resources...),
-		Detail: json.RawMessage(detail), scheduled: e.Rule}
+		Detail: json.RawMessage(detail), scheduled: e.Rule, trace: e.TraceHeader}
 }
 
 // A rule is an enabled rule, parsed.

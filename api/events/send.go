@@ -28,7 +28,7 @@ func refuse(_ context.Context, d *delivery.Delivery) error {
 
 // sendToBus forwards an event with its envelope, which PutEvents would replace.
 func (s *server) sendToBus(ctx context.Context, d *delivery.Delivery) error {
-	e := &event{forwarded: true}
+	e := &event{forwarded: true, trace: d.TraceHeader}
 	if err := json.Unmarshal([]byte(d.Body), e); err != nil {
 		return delivery.Permanent(err)
 	}

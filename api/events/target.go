@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"eucad/api/authz"
+	"eucad/api/delivery"
 	"eucad/api/events/wire"
 	"eucad/api/query"
 	"eucad/api/service"
@@ -19,7 +20,7 @@ import (
 const maxTargets = 5
 
 // The types of targets, by the service in their ARNs.
-const toQueue, toTopic, toLogs, toBus = "sqs", "sns", "logs", "events"
+const toQueue, toTopic, toLogs, toBus, toFunction = "sqs", "sns", "logs", "events", "lambda"
 
 func (s *server) putTargets(
 	ctx context.Context, tx store.Tx, in *wire.PutTargetsInput,
@@ -86,13 +87,17 @@ func wireTarget(t *events.Target) wire.Target {
 // checkTarget refuses what could never be delivered. As on AWS, the target need not exist yet.
 func (s *server) checkTarget(r *events.Rule, t *events.Target) error {
 	to, deadLetter := arn.Parse(t.ARN), arn.Parse(t.DeadLetter)
-	prefix, served := map[string]string{toQueue: "", toTopic: "", toLogs: "log-group:", toBus: "event-bus/"}[to.Service]
+	prefix, served := map[string]string{toQueue: "", toTopic: "", toLogs: "log-group:", toBus: "event-bus/",
+		toFunction: "function:"}[to.Service]
 	var problem string
 	switch {
 	case !served || !strings.HasPrefix(to.Resource, prefix) || to.Service == toTopic && to.FIFO():
-		problem = "This cloud delivers only to the ARNs of SQS queues, standard SNS topics, log groups and event buses"
+		problem = "This cloud delivers only to the ARNs of functions, SQS queues, standard SNS topics, log groups and " +
+			"event buses"
 	case to.Region != s.Site.Region:
 		problem = "The target must be in the region " + s.Site.Region
+	case to.Service == toFunction && !delivery.IsFunction(t.ARN, to.Region):
+		problem = "The ARN of the function is malformed"
 	case t.DeadLetter != "" && (deadLetter.Service != toQueue || deadLetter.FIFO() || deadLetter.Region != to.Region):
 		problem = "The dead-letter queue must be a standard SQS queue in this region"
 	case to.FIFO() && t.MessageGroup == "":

@@ -9,11 +9,11 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"eucad/api/messaging"
 	"eucad/store/module/outbox"
 	"eucad/store/object"
 )
@@ -57,7 +57,7 @@ func (t eventType) labels() bool {
 const s3Principal = "s3.amazonaws.com"
 
 // An origin is the request that causes an event. S3's own work has none.
-type origin struct{ requestID, account, user, address string }
+type origin struct{ requestID, account, user, address, trace string }
 
 // creation returns the type of event of a request that stores a body.
 func (c *call) creation() eventType {
@@ -75,7 +75,7 @@ func (c *call) causing(types ...eventType) context.Context {
 	if c.bucket.Settings[notificationSetting] == "" {
 		return c.Context()
 	}
-	o := origin{requestID: c.id}
+	o := origin{requestID: c.id, trace: messaging.TraceHeader(c.Header.Get("X-Amzn-Trace-Id"))}
 	o.address, _, _ = net.SplitHostPort(c.RemoteAddr)
 	if c.who.AccountID != "" {
 		_, user := c.who.Principal.Identity(c.who.AccountID)
@@ -135,21 +135,23 @@ type objectEvent struct {
 
 func (n *notifications) entries(e *objectEvent) (all []outbox.Entry, _ error) {
 	key := e.version.Name
-	for _, d := range slices.Concat(n.Queues, n.Topics) {
+	for _, d := range n.destinations() {
 		if strings.HasPrefix(key, d.filter("Prefix")) && strings.HasSuffix(key, d.filter("Suffix")) &&
 			d.wants(e.eventType) {
 			body, err := json.Marshal(members{"Records": []members{e.record(d.ID)}})
 			if err != nil {
 				return nil, err
 			}
-			all = append(all, d.message(e.bucket, body).Entry())
+			m := d.message(e.bucket, body)
+			m.TraceHeader = e.trace
+			all = append(all, m.Entry())
 		}
 	}
 	if n.EventBridge == nil {
 		return all, nil
 	}
 	entry, err := outbox.Event{Account: e.bucket.Owner, Source: "aws.s3", DetailType: e.detailType,
-		Resources: []string{arnPrefix + e.bucket.Name}, Detail: e.detail(), Time: time.Now()}.Entry()
+		Resources: []string{arnPrefix + e.bucket.Name}, Detail: e.detail(), Time: time.Now(), TraceHeader: e.trace}.Entry()
 	return append(all, entry), err
 }
 
@@ -179,7 +181,7 @@ func (e *objectEvent) object(key, etag, versionID string, sequenced bool) member
 	return m
 }
 
-// record returns the event for a queue or a topic.
+// record returns the event for a destination.
 func (e *objectEvent) record(configuration string) members {
 	key := strings.ReplaceAll(url.QueryEscape(e.version.Name), "%2F", "/")
 	r := members{"eventVersion": "2.1", "eventSource": "aws:s3", "awsRegion": e.region, "eventName": e.name,

@@ -25,22 +25,27 @@ const (
 type notifications struct {
 	Topics      []destination `xml:"TopicConfiguration"`
 	Queues      []destination `xml:"QueueConfiguration"`
+	Functions   []destination `xml:"CloudFunctionConfiguration"`
 	EventBridge *struct{}     `xml:"EventBridgeConfiguration"`
-	Functions   []struct{}    `xml:"CloudFunctionConfiguration"`
 	Unknown     []struct{}    `xml:",any"`
 }
 
-// A destination is a queue or a topic, and the events that it gets.
+func (n *notifications) destinations() []destination {
+	return slices.Concat(n.Queues, n.Topics, n.Functions)
+}
+
+// A destination is a queue, a topic or a function, and the events that it gets.
 type destination struct {
 	ID           string   `xml:"Id"`
 	Queue, Topic string   `xml:",omitempty"`
+	Function     string   `xml:"CloudFunction,omitempty"`
 	Events       []string `xml:"Event"`
 	Filter       *struct {
 		Rules []struct{ Name, Value string } `xml:"S3Key>FilterRule"`
 	}
 }
 
-func (d *destination) arn() string { return d.Queue + d.Topic }
+func (d *destination) arn() string { return d.Queue + d.Topic + d.Function }
 
 // filter returns the Prefix or the Suffix. It is URL-encoded, like the keys in notifications.
 func (d *destination) filter(name string) string {
@@ -102,7 +107,7 @@ func (c *call) putNotification() error {
 	}
 	c.destinations = n.targets()
 	text := ""
-	if len(n.Queues)+len(n.Topics) > 0 || n.EventBridge != nil {
+	if len(n.destinations()) > 0 || n.EventBridge != nil {
 		text = documentText(struct {
 			XMLName xml.Name
 			notifications
@@ -114,11 +119,9 @@ func (c *call) putNotification() error {
 // normalize validates n, and gives it the IDs and the spelling that AWS returns.
 func (n *notifications) normalize(region string) (err error) {
 	switch {
-	case len(n.Functions) > 0:
-		return cloud.Faultf("NotImplemented", "This cloud has no Lambda. Notify SQS, SNS or EventBridge.")
 	case len(n.Unknown) > 0:
 		return malformedXML("the configuration has an unknown element")
-	case len(n.Queues)+len(n.Topics) > maxDestinations:
+	case len(n.destinations()) > maxDestinations:
 		return cloud.Faultf("InvalidArgument", "A bucket can have at most %d notifications.", maxDestinations)
 	}
 	for i, d := range n.Queues {
@@ -127,7 +130,10 @@ func (n *notifications) normalize(region string) (err error) {
 	for i, d := range n.Topics {
 		err = cmp.Or(err, n.Topics[i].normalize("Topic", d.Topic, "sns", region))
 	}
-	all := slices.Concat(n.Queues, n.Topics)
+	for i, d := range n.Functions {
+		err = cmp.Or(err, n.Functions[i].normalize("CloudFunction", d.Function, "lambda", region))
+	}
+	all := n.destinations()
 	for i := 0; err == nil && i < len(all); i++ {
 		if slices.ContainsFunc(all[:i], func(d destination) bool { return d.ID == all[i].ID }) {
 			err = invalidArg("Id", all[i].ID, "Same ID used for multiple configurations. IDs must be unique.")
@@ -142,7 +148,7 @@ func (n *notifications) normalize(region string) (err error) {
 func (d *destination) normalize(element, target, service, region string) error {
 	d.ID = cmp.Or(d.ID, protocol.NewID())
 	switch parsed := arn.Parse(target); {
-	case parsed.Service != service || target != d.arn():
+	case parsed.Service != service || target != d.arn(), d.Function != "" && !delivery.IsFunction(target, parsed.Region):
 		return invalidArg(element, target, "The ARN could not be parsed")
 	case parsed.Region != region:
 		return invalidArg(element, target, "The notification destination must be in the bucket's region")
@@ -173,18 +179,20 @@ func (d *destination) normalize(element, target, service, region string) error {
 	return nil
 }
 
-// testDestinations sends the test event to each queue and topic.
+// testDestinations sends the test event to each queue and topic. As on AWS, a function gets none.
 func (c *call) testDestinations(n *notifications) error {
 	body, _ := json.Marshal(map[string]string{"Service": "Amazon S3", "Event": "s3:TestEvent",
 		"Time": time.Now().UTC().Format(timeFormat), "Bucket": c.name, "RequestId": c.id, "HostId": c.id})
 	var details []any
 	tested := map[string]bool{}
-	for _, d := range slices.Concat(n.Queues, n.Topics) {
+	for _, d := range n.destinations() {
 		if tested[d.arn()] {
 			continue
 		}
 		tested[d.arn()] = true
-		switch err := c.s.deliveries.Send(c.Context(), delivery.FromMessage(d.message(c.bucket, body))); {
+		test := delivery.FromMessage(d.message(c.bucket, body))
+		test.DryRun = d.Function != ""
+		switch err := c.s.deliveries.Send(c.Context(), test); {
 		case delivery.Temporary(err):
 			return fmt.Errorf("%w %w", cloud.Faultf(object.Unavailable, "A destination is unavailable; try again."), err)
 		case err != nil:

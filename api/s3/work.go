@@ -2,7 +2,6 @@ package s3
 
 import (
 	"context"
-	"slices"
 
 	"eucad/api/service"
 	"eucad/store"
@@ -25,5 +24,5 @@ func (s *Server) listWork(_ context.Context, _ store.Rx, account string) (all []
 }
 
 func (n *notifications) targets() []string {
-	return service.Convert(slices.Concat(n.Queues, n.Topics), (*destination).arn)
+	return service.Convert(n.destinations(), (*destination).arn)
 }

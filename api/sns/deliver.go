@@ -30,14 +30,17 @@ const (
 	// external keeps a Target from being an ARN, so that it gets the workers for slow endpoints.
 	external = "external "
 
-	// maxAge is how long AWS tries to reach a queue. Other endpoints have shorter limits of their own.
+	// maxAge is how long AWS tries to reach a queue or a function. Other endpoints have shorter limits of their own.
 	maxAge = 23 * 24 * time.Hour
 )
+
+// isInCloud reports whether the endpoint is an ARN.
+func isInCloud(sub *sns.Subscription) bool { return sub.Protocol == "sqs" || sub.Protocol == "lambda" }
 
 func newDelivery(sub *sns.Subscription) delivery.Delivery {
 	d := delivery.Delivery{Account: arn.Parse(sub.ARN).Account, Service: principal, SourceARN: sub.TopicARN,
 		Kind: deliveryKind, Target: sub.ARN, MaxAge: maxAge}
-	if sub.Protocol != "sqs" {
+	if !isInCloud(sub) {
 		d.Target = external + sub.ARN
 	}
 	return d
@@ -57,7 +60,7 @@ func (s *server) deliver(ctx context.Context, d *delivery.Delivery) error {
 	if err != nil {
 		return delivery.RetryAfter(keyReuse, err) // a disabled key can be enabled again
 	}
-	if sub.Protocol == "sqs" {
+	if isInCloud(&sub.Subscription) {
 		direct := *d
 		direct.Kind, direct.Target = "", sub.Endpoint
 		return s.deliveries.Send(ctx, direct)
@@ -102,7 +105,11 @@ func (s *server) render(ctx context.Context, t *topic, sub *subscriber, d *deliv
 	for name, a := range n.Attributes {
 		e.MessageAttributes[name] = struct{ Type, Value string }{a.Type, a.Text + base64.StdEncoding.EncodeToString(a.Binary)}
 	}
-	d.Body = messaging.JSON(e)
+	if sub.Protocol == "lambda" {
+		d.Body = functionEvent(sub.ARN, e)
+	} else {
+		d.Body = messaging.JSON(e)
+	}
 	return n, nil
 }
 

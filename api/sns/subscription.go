@@ -67,9 +67,9 @@ func (s *server) subscribe(ctx context.Context, tx store.Tx, in *wire.SubscribeI
 // prepareEndpoint validates the endpoint of a new subscription. The subscriber's own queue needs no confirmation.
 func (s *server) prepareEndpoint(t *topic, sub *sns.Subscription) error {
 	switch {
-	case slices.Contains([]string{"sms", "application", "lambda", "firehose"}, sub.Protocol):
-		return invalid("The protocol %s is not supported by this cloud. Use sqs, http, https, email or email-json",
-			sub.Protocol)
+	case slices.Contains([]string{"sms", "application", "firehose"}, sub.Protocol):
+		return invalid("The protocol %s is not supported by this cloud. Use sqs, lambda, http, https, email or "+
+			"email-json", sub.Protocol)
 	case sub.Protocol == "sqs":
 		account, name, ok := messaging.ParseARN(sub.Endpoint, "sqs", s.Site.Region)
 		if !ok || !messaging.IsName(strings.TrimSuffix(name, ".fifo"), 80) {
@@ -81,10 +81,12 @@ func (s *server) prepareEndpoint(t *topic, sub *sns.Subscription) error {
 		if account == sub.AccountID {
 			sub.State, sub.Authenticated = sns.Confirmed, true
 		}
-	case !sub.IsHTTP() && !sub.IsEmail():
+	case !sub.IsHTTP() && !sub.IsEmail() && sub.Protocol != "lambda":
 		return invalid("Amazon SNS does not support this protocol string: %s", cloud.Clip(sub.Protocol))
 	case t.FIFO:
 		return invalid("Protocol Reason: Only SQS queues can be subscribed to FIFO topics")
+	case sub.Protocol == "lambda":
+		return s.prepareFunction(sub)
 	case sub.IsHTTP():
 		return s.prepareURL(sub)
 	case !email.IsAddress(sub.Endpoint):

@@ -52,7 +52,7 @@ func (s *server) setSubscriptionAttribute(sub *sns.Subscription, name, value str
 		if sub.Raw, ok = messaging.ParseBool(value); !ok {
 			return invalid("%s: Invalid value [%s]. Must be true or false.", name, cloud.Clip(value))
 		}
-		if sub.Raw && sub.IsEmail() {
+		if sub.Raw && (sub.IsEmail() || sub.Protocol == "lambda") {
 			return invalid("Delivery protocol [%s] does not support raw message delivery.", sub.Protocol)
 		}
 	case "FilterPolicy":

@@ -29,8 +29,8 @@ func listWork(ctx context.Context, rx store.Rx, account string) (all []service.W
 
 // recipient tells the operator who gets a subscription's messages. The whole endpoint may be secret or personal.
 func recipient(sub *sns.Subscription) string {
-	if sub.Protocol == "sqs" {
-		return "sqs:" + arn.Parse(sub.Endpoint).Account
+	if isInCloud(sub) {
+		return sub.Protocol + ":" + arn.Parse(sub.Endpoint).Account
 	}
 	if sub.IsEmail() {
 		return "email:" + sub.Endpoint[strings.LastIndex(sub.Endpoint, "@")+1:]

@@ -249,7 +249,7 @@ func TestInvalidAlarms(t *testing.T) {
 			`"EvaluationPeriods": 1441`, `"ExtendedStatistic": "p99"`, `"Statistic": null, "ExtendedStatistic": "p101"`,
 			`"TreatMissingData": "bad"`, `"ComparisonOperator": "LessThanLowerThreshold"`, `"ThresholdMetricId": "band"`,
 			`"Namespace": "AWS/EC2", "Period": 10`, mathOf("METRICS()"), mathOf("load +"), mathOf("load") + `, "Period": 60`,
-			`"OKActions": ["x"]`, `"OKActions": ["arn:aws:lambda:test-1:111122223333:function:f"]`,
+			`"OKActions": ["x"]`, `"OKActions": ["arn:aws:lambda:test-1:111122223333:layer:l"]`,
 			`"OKActions": ["arn:aws:sns:other-1:111122223333:t"]`, `"OKActions": ["arn:aws:automate:test-1:ec2:stop"]`,
 			`"OKActions": ["arn:aws:autoscaling:test-1:111122223333:scalingPolicy:1:autoScalingGroupName/g:policyName/p"]`,
 			onInstance("i-1", "recover"),

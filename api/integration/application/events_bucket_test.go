@@ -50,7 +50,7 @@ func TestBucketConfiguration(t *testing.T) {
 		} {
 			me.notify(configuration).Fails("InvalidArgument", want)
 		}
-		me.notify("<CloudFunctionConfiguration/>").Fails("NotImplemented")
+		me.notify("<CloudFunctionConfiguration/>").Fails("InvalidArgument")
 		me.notify(toQueue(foreign, created), "X-Amz-Skip-Destination-Validation", "true").OK()
 		me.s3("PUT /a", "").OK()
 		other.expect(foreign)

@@ -74,7 +74,7 @@ func TestRefusedInput(t *testing.T) {
 		q := me.queue("q")
 		me.rule("r", `{"version": ["0"]}`, target(q))
 		for want, t := range map[string]object{
-			"delivers only":       target(me.arn("lambda", "function:f")),
+			"delivers only":       target(me.arn("states", "stateMachine:m")),
 			"region":              target(strings.Replace(q, "test-1", "test-2", 1)),
 			"SqsParameters":       target(q + ".fifo"),
 			"dead-letter":         target(q, "DeadLetterConfig", target(q+".fifo")),

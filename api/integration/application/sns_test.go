@@ -116,7 +116,7 @@ func TestTopicSettings(t *testing.T) {
 			"DeliveryPolicy": `{"http": {"defaultHealthyRetryPolicy": {"numRetries": 101}}}`} {
 			p.set(name, value).Fails(badParameter)
 		}
-		for _, protocol := range []string{"sms", "application", "lambda", "firehose"} {
+		for _, protocol := range []string{"sms", "application", "firehose"} {
 			p.subscribe(protocol, "x").Fails(badParameter, "not supported")
 		}
 		s.Root.Query("sns:Publish", "PhoneNumber", "1", "Message", "x").Fails(badParameter, "not supported")
