@@ -126,7 +126,8 @@ func New(o Options) service.Service {
 		Files:       map[string]http.HandlerFunc{downloadPath: s.serveDownload},
 		Controllers: []service.Controller{s.codeExpiry()},
 		Loops: []service.Loop{{Name: "stray function code", Every: 24 * time.Hour, On: []store.Kind{store.KindAccount},
-			Do: func(ctx context.Context) error { return s.DB.Sweep(ctx, s.collectStrayCode) }}, s.logs.loop()},
+			Do: func(ctx context.Context) error { return s.DB.Sweep(ctx, s.collectStrayCode) }}, s.logs.loop(),
+			s.pollLoop()},
 	}
 }
 

@@ -33,6 +33,7 @@ var plainLoops = map[string]string{
 	"images":                       "it collects files that accounts share",
 	"stray function code":          "it collects files that have no row",
 	"function logs":                "its items are buffers in memory",
+	"event source mappings":        "each has a poller that waits for its queue, and applies the rules itself",
 	"snapshot repair":              "it repairs blocks that accounts share",
 	"usage":                        "it books all accounts into one ledger",
 	"mail password":                "it checks a setting of the cloud",

@@ -1,6 +1,7 @@
 package lambda
 
 import (
+	"context"
 	"time"
 
 	"eucad/store"
@@ -33,6 +34,11 @@ var Mappings = store.NewTable(
 	store.Column[Mapping]{Name: "source_arn", Value: func(m *Mapping) any { return m.SourceARN }},
 	store.Column[Mapping]{Name: "enabled", Value: func(m *Mapping) any { return m.Enabled }},
 )
+
+// EnabledMappings lists those of all accounts. It reads no body, so a damaged one stops no other.
+func EnabledMappings(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+	return rx.Due(ctx, `SELECT id, account_id, 0 FROM lambda_mapping WHERE enabled = 1 ORDER BY id`)
+}
 
 // SelectMappings selects an account's mappings of a function and a source. "" stands for any.
 func SelectMappings(account, functionARN, sourceARN string) *store.Selection[Mapping] {
