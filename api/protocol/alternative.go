@@ -21,7 +21,6 @@ func Alternative(service, name string) string {
 		{"ec2", "Vgw", insteadOfVPN},
 		{"ec2", "CustomerGateway", insteadOfVPN},
 		{"ec2", "Ipam", " Specify the CIDR blocks of VPCs and subnets yourself."},
-		{"secretsmanager", "RotateSecret", " It needs Lambda. Store the new value with PutSecretValue."},
 		{"logs", "StartQuery", " Search with FilterLogEvents."},
 	} {
 		if a.service == service && strings.Contains(strings.ToLower(name), strings.ToLower(a.part)) {

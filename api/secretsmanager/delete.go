@@ -58,11 +58,13 @@ func (s *server) restoreSecret(
 	return &wire.RestoreSecretOutput{ARN: &secret.ARN, Name: &secret.Name}, secret.Save(ctx, tx)
 }
 
-// expiry destroys secrets after their recovery window.
-func (s *server) expiry() service.Controller {
-	return service.Controller{Name: "secrets", On: []store.Kind{sm.KindSecret}, Every: time.Minute, Due: sm.Expiring,
-		Suspended: service.Wait, InDoubt: service.Wait,
+// controller destroys secrets after their recovery window, and starts their scheduled rotations.
+func (s *server) controller() service.Controller {
+	return service.Controller{Name: "secrets", On: []store.Kind{sm.KindSecret}, Every: time.Minute, Due: sm.Due,
+		Suspended: service.Wait, InDoubt: service.Wait, Recurs: nextWindow, Replan: sm.ReplanRotations,
 		Step: func(ctx context.Context, secret store.Due) error {
-			return s.DB.Write(ctx, func(tx store.Tx) error { return sm.DeleteIfExpired(ctx, tx, secret.ID) })
+			return s.DB.Write(ctx, func(tx store.Tx) error {
+				return cmp.Or(sm.DeleteIfExpired(ctx, tx, secret.ID), sm.RotateIfDue(ctx, tx, secret.ID))
+			})
 		}}
 }

@@ -40,6 +40,7 @@ func listEntry(secret *sm.Secret) wire.SecretListEntry {
 	e := wire.SecretListEntry{ARN: &secret.ARN, Name: &secret.Name, Description: service.Optional(secret.Description),
 		KmsKeyId: service.Optional(secret.KeyID), CreatedDate: &secret.Created, LastChangedDate: &secret.Changed,
 		LastAccessedDate: service.Optional(secret.Accessed), DeletedDate: service.Optional(secret.Deleted)}
+	describeRotation(&e, &secret.Rotation)
 	if secret.Tags != nil {
 		e.Tags = tags.To[wire.Tag](secret.Tags)
 	}

@@ -41,6 +41,7 @@ func authorize(ctx context.Context, action string, secret *sm.Secret, keys ...au
 	p := authz.Permission{Action: "secretsmanager:" + action, Resource: secret.ARN, Owner: secret.AccountID,
 		Keys: slices.Concat(keys...)}
 	p.Keys.Add("secretsmanager:SecretId", secret.ARN)
+	p.Keys.AddIfSet("secretsmanager:resource/AllowRotationLambdaArn", secret.Rotation.Function)
 	for key, value := range secret.Tags {
 		p.Keys.Add("aws:ResourceTag/"+key, value)
 		p.Keys.Add("secretsmanager:ResourceTag/"+key, value)

@@ -1,17 +1,23 @@
-// Package secretsmanager serves AWS Secrets Manager, without rotation and replication.
+// Package secretsmanager serves AWS Secrets Manager, without replication.
 //
 // https://docs.aws.amazon.com/secretsmanager/latest/apireference/
 package secretsmanager
 
 import (
+	"eucad/api/delivery"
 	"eucad/api/secretsmanager/wire"
 	"eucad/api/service"
+	sm "eucad/store/module/secretsmanager"
 )
 
-type server struct{ service.Deps }
+type server struct {
+	service.Deps
+	deliveries *delivery.Queue
+}
 
 var actions = service.Table[*server]{
 	"BatchGetSecretValue":      service.Handle((*server).batchGetSecretValue),
+	"CancelRotateSecret":       service.Write((*server).cancelRotateSecret),
 	"CreateSecret":             service.Write((*server).createSecret),
 	"DeleteResourcePolicy":     service.Write((*server).deleteResourcePolicy),
 	"DeleteSecret":             service.Write((*server).deleteSecret),
@@ -24,6 +30,7 @@ var actions = service.Table[*server]{
 	"PutResourcePolicy":        service.Write((*server).putResourcePolicy),
 	"PutSecretValue":           service.Write((*server).putSecretValue),
 	"RestoreSecret":            service.Write((*server).restoreSecret),
+	"RotateSecret":             service.Prepare((*server).prepareRotation, (*server).rotateSecret),
 	"TagResource":              service.Write((*server).tagResource),
 	"UntagResource":            service.Write((*server).untagResource),
 	"UpdateSecret":             service.Write((*server).updateSecret),
@@ -32,15 +39,16 @@ var actions = service.Table[*server]{
 }
 
 // New returns Secrets Manager.
-func New(d service.Deps) service.Service {
-	s := &server{d}
+func New(d service.Deps, deliveries *delivery.Queue) service.Service {
+	s := &server{d, deliveries}
+	deliveries.Register(sm.Principal, s.runRotation)
 	return service.Service{Model: wire.Model, Title: "Secrets Manager", Actions: service.Bind(s, actions),
-		Taggables:   taggables(d),
+		Taggables: taggables(d), Work: listWork,
 		Permissions: permissions(), ResourcePolicies: true,
 		Codes: service.Codes{Unsupported: invalidParameter, PageToken: "InvalidNextTokenException"},
 		Options: map[string]service.Options{
 			"BatchGetSecretValue": {PageSize: 20}, "DescribeSecret": {Rate: 40_000}, "GetSecretValue": {Rate: 10_000}},
-		Controllers: []service.Controller{s.expiry()},
+		Controllers: []service.Controller{s.controller()},
 	}
 }
 

@@ -47,6 +47,9 @@ func (s *server) putSecretValue(
 		return nil, cmp.Or[error](err, cloud.Faultf(invalidRequest, "You must provide either SecretString or SecretBinary."))
 	}
 	secret, err := s.open(ctx, tx.Rx, "PutSecretValue", *in.SecretId)
+	if err == nil {
+		err = checkRotationToken(secret, in.RotationToken)
+	}
 	if err != nil {
 		return nil, err
 	}

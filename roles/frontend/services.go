@@ -64,7 +64,7 @@ func (f *FrontEnd) newServices(env *action.Env, ec2Loops []service.Loop, outside
 		acm.New(d, recordsChanged),
 		route53.New(d, deliver.AnswerDNS, recordsChanged.Wake),
 		ssm.New(d, f.agents),
-		secretsmanager.New(d),
+		secretsmanager.New(d, deliveries),
 		logs.New(d, f.Telemetry, f.Series),
 		f.functions.service(messages, deliveries, f.objects),
 		cloudformation.New(d),

@@ -38,7 +38,7 @@ func TestNamesAndValues(t *testing.T) {
 	create(c, "b", "SecretBinary", []byte{1}).Fails(invalidParameter)
 	create(c, "b", "SecretString", strings.Repeat("é", 40_000)).Fails(invalidParameter)
 	create(c, "b", "AddReplicaRegions", []any{map[string]string{"Region": "test-2"}}).Fails(invalidParameter)
-	secretsCall(c, "RotateSecret", arn).Fails("UnknownOperationException", "not supported")
+	secretsCall(c, "RotateSecret", arn).Fails(invalidRequest, "No Lambda rotation function")
 	secretsCall(c, "PutSecretValue", arn).Fails(invalidRequest)
 	large := bytes.Repeat([]byte{0, 255}, 32<<10)
 	secretsPut(c, arn, 2, "SecretString", nil, "SecretBinary", large).OK()

@@ -26,6 +26,18 @@ type BatchGetSecretValueOutput struct {
 	SecretValues []SecretValueEntry
 }
 
+// CancelRotateSecretInput holds the parameters of CancelRotateSecret.
+type CancelRotateSecretInput struct {
+	SecretId *string `max:"2048" min:"1" required:"true"`
+}
+
+// CancelRotateSecretOutput is the answer of CancelRotateSecret.
+type CancelRotateSecretOutput struct {
+	ARN       *string
+	Name      *string
+	VersionId *string
+}
+
 // CreateSecretInput holds the parameters of CreateSecret.
 type CreateSecretInput struct {
 	Name                        *string             `max:"512" min:"1" required:"true"`
@@ -105,8 +117,8 @@ type DescribeSecretOutput struct {
 
 // ExternalSecretRotationMetadataItem is AWS's type of that name.
 type ExternalSecretRotationMetadataItem struct {
-	Key   *string
-	Value *string
+	Key   *string `max:"256" min:"1"`
+	Value *string `max:"2048" min:"1"`
 }
 
 // Filter is AWS's type of that name.
@@ -211,7 +223,7 @@ type PutResourcePolicyOutput struct {
 type PutSecretValueInput struct {
 	SecretId           *string  `max:"2048" min:"1" required:"true"`
 	ClientRequestToken *string  `max:"64" min:"32"`
-	RotationToken      *string  `max:"256" min:"36" pattern:"^[a-zA-Z0-9\\-]+$" sensitive:"true" unsupported:"true"`
+	RotationToken      *string  `max:"256" min:"36" pattern:"^[a-zA-Z0-9\\-]+$" sensitive:"true"`
 	SecretBinary       []byte   `max:"65536" min:"1" sensitive:"true"`
 	SecretString       *string  `max:"65536" min:"1" sensitive:"true"`
 	VersionStages      []string `item.max:"256" item.min:"1" max:"20" min:"1"`
@@ -251,11 +263,29 @@ type RestoreSecretOutput struct {
 	Name *string
 }
 
+// RotateSecretInput holds the parameters of RotateSecret.
+type RotateSecretInput struct {
+	SecretId                       *string                              `max:"2048" min:"1" required:"true"`
+	ClientRequestToken             *string                              `max:"64" min:"32"`
+	ExternalSecretRotationMetadata []ExternalSecretRotationMetadataItem `unsupported:"true"`
+	ExternalSecretRotationRoleArn  *string                              `max:"2048" min:"20" unsupported:"true"`
+	RotateImmediately              *bool
+	RotationLambdaARN              *string `max:"2048" min:"0"`
+	RotationRules                  *RotationRulesType
+}
+
+// RotateSecretOutput is the answer of RotateSecret.
+type RotateSecretOutput struct {
+	ARN       *string
+	Name      *string
+	VersionId *string
+}
+
 // RotationRulesType is AWS's type of that name.
 type RotationRulesType struct {
-	AutomaticallyAfterDays *int64
-	Duration               *string
-	ScheduleExpression     *string
+	AutomaticallyAfterDays *int64  `max:"1000" min:"1"`
+	Duration               *string `max:"3" min:"2" pattern:"[0-9]+h"`
+	ScheduleExpression     *string `max:"256" min:"1" pattern:"[0-9A-Za-z\\(\\)#\\?\\*\\-\\/, ]+"`
 }
 
 // SecretListEntry is AWS's type of that name.

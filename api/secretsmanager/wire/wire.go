@@ -6,11 +6,13 @@ package wire
 // The token is the ID of the new version, so the handlers recognize a repeated request themselves.
 //genwire:set CreateSecretInput.ClientRequestToken role=
 //genwire:set PutSecretValueInput.ClientRequestToken role=
+//genwire:set RotateSecretInput.ClientRequestToken role=
 //genwire:set UpdateSecretInput.ClientRequestToken role=
 
 //genwire:set CreateSecretInput.AddReplicaRegions unsupported=true
 //genwire:set CreateSecretInput.Type unsupported=true
-//genwire:set PutSecretValueInput.RotationToken unsupported=true
+//genwire:set RotateSecretInput.ExternalSecretRotationMetadata unsupported=true
+//genwire:set RotateSecretInput.ExternalSecretRotationRoleArn unsupported=true
 //genwire:set UpdateSecretInput.Type unsupported=true
 
 //genwire:set Filter.Key required=true

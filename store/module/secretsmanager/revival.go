@@ -12,9 +12,14 @@ var revival = store.RevivalPolicy{
 	Items: []store.Item{{Noun: "secret", Table: secrets, AddParts: addValues}},
 }
 
-// reviveSecret cancels a scheduled deletion, whose date may have passed.
+// reviveSecret cancels a scheduled deletion, whose date may have passed. It turns rotation off, because the value
+// may be outdated, and the function may have another purpose by now.
 func reviveSecret(s *Secret) bool {
 	s.Deleted, s.Expires, s.Policy = time.Time{}, time.Time{}, store.DenyStatements(s.Policy)
+	if run := s.Rotation.Run; run.Test && s.Stages[Pending] == run.Version { // no rotation may continue with that copy
+		delete(s.Stages, Pending)
+	}
+	s.Rotation.Enabled, s.Rotation.Next, s.Rotation.Run = false, time.Time{}, Run{}
 	return true
 }
 

@@ -25,6 +25,15 @@ type Secret struct {
 	Accessed         time.Time `json:",omitzero"` // the day
 	Deleted, Expires time.Time `json:",omitzero"` // the recovery window
 
+	Rotation Rotation `json:",omitzero"`
+}
+
+// due returns when s is next destroyed or rotated, or the zero time. The column expires has it.
+func (s *Secret) due() time.Time {
+	if s.Deleted.IsZero() {
+		return s.Rotation.Next
+	}
+	return s.Expires
 }
 
 var named = secrets.Where("account_id = ? AND name = ?")
@@ -74,8 +83,8 @@ func (s *Secret) Delete(ctx context.Context, tx store.Tx) error {
 	return secrets.Delete(ctx, tx, *s)
 }
 
-// Expiring lists the secrets in their recovery window, for a controller.
-func Expiring(ctx context.Context, rx store.Rx) ([]store.Due, error) {
+// Due lists the secrets in their recovery window and those with a rotation schedule, for a controller.
+func Due(ctx context.Context, rx store.Rx) ([]store.Due, error) {
 	return rx.DueIn(ctx, KindSecret, "id", "expires")
 }
 

@@ -53,7 +53,7 @@ var secrets = store.WithTerms(store.WithFixedColumns(store.NewTable(
 		Uses: []store.Use{{Kind: "'" + quotaSecrets + "'", N: "1"}, usesBytes}},
 	func(s *Secret) (id, account string) { return s.ARN, s.AccountID },
 	store.Column[Secret]{Name: "name", Value: func(s *Secret) any { return s.Name }},
-	store.Column[Secret]{Name: "expires", Value: func(s *Secret) any { return max(0, s.Expires.UnixMilli()) }},
+	store.Column[Secret]{Name: "expires", Value: func(s *Secret) any { return max(0, s.due().UnixMilli()) }},
 	store.Column[Secret]{Name: "created", Value: func(s *Secret) any { return s.sortKey(s.Created) }},
 	store.Column[Secret]{Name: "changed", Value: func(s *Secret) any { return s.sortKey(s.Changed) }},
 	store.Column[Secret]{Name: "accessed", Value: func(s *Secret) any { return s.sortKey(s.Accessed) }},

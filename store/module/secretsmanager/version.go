@@ -102,6 +102,9 @@ func (s *Secret) AddVersion(ctx context.Context, tx store.Tx, v *Version, stages
 	if slices.Contains(stages, Current) && s.Stages[Pending] == s.Stages[Current] {
 		delete(s.Stages, Pending) // that rotation is complete
 	}
+	if slices.Contains(stages, Current) {
+		s.Rotation.Postpone(tx.Now())
+	}
 	v.Created = tx.Now()
 	s.Versions = append(s.Versions, v)
 	return cmp.Or(s.MoveStages(v.ID, stages...), s.prune(ctx, tx))
