@@ -61,7 +61,7 @@ func (p *poller) receive(ctx context.Context, b *batch, wait time.Duration) erro
 	all := []string{"All"}
 	out, err := service.Call[sqs.ReceiveMessageOutput](role, p.Client, &sqs.ReceiveMessageInput{QueueUrl: &b.SourceARN,
 		MaxNumberOfMessages: new(min(defaultBatch, b.BatchSize-int64(len(b.messages)))),
-		WaitTimeSeconds:     new(int64(wait / time.Second)), MessageSystemAttributeNames: all, MessageAttributeNames: all}, "")
+		WaitTimeSeconds:     new(int64(wait / time.Second)), MessageAttributeNames: all, AttributeNames: all}, "")
 	if err != nil || len(out.Messages) == 0 {
 		return cmp.Or(err, ctx.Err())
 	}

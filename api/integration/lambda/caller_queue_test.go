@@ -79,7 +79,8 @@ func TestQueueBatches(t *testing.T) {
 			s.push(q, large)
 		}
 		f.wantNoCall(visibility)
-		s.send(&wire.UpdateEventSourceMappingInput{UUID: id, Enabled: new(true), FilterCriteria: &wire.FilterCriteria{}}).OK()
+		s.send(&wire.UpdateEventSourceMappingInput{UUID: id, Enabled: new(true),
+			FilterCriteria: &wire.FilterCriteria{}}).OK()
 		f.wantBatches(soon, strings.Repeat(large+" ", 5)+large, large)
 		s.wantBacklog(q, 0)
 	})

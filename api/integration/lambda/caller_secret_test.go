@@ -55,8 +55,9 @@ func (r *rotator) handle(c lambdatest.Call) ([]byte, error) {
 		result = r.secret("PutSecretValue", members{"ClientRequestToken": e.ClientRequestToken,
 			"RotationToken": e.RotationToken, "SecretString": e.ClientRequestToken, "VersionStages": []string{"AWSPENDING"}})
 	case e.Step == "finishSecret":
+		current := r.secret("GetSecretValue", nil).Field("VersionId")
 		result = r.secret("UpdateSecretVersionStage", members{"VersionStage": "AWSCURRENT",
-			"MoveToVersionId": e.ClientRequestToken, "RemoveFromVersionId": r.secret("GetSecretValue", nil).Field("VersionId")})
+			"MoveToVersionId": e.ClientRequestToken, "RemoveFromVersionId": current})
 	}
 	if result.Code() != "" {
 		r.t.Errorf("%s: %s", e.Step, result.Body)
@@ -114,10 +115,18 @@ func TestRotationOfSecrets(t *testing.T) {
 		}
 		s.call("secretsmanager:ListSecrets", members{}).OK(r.arn, "rate(4 hours)", "NextRotationDate")
 
+		slow := s.record("slow", sleeps(25*time.Second))
+		other := s.call("secretsmanager:CreateSecret", members{"Name": "other"}).OK().Field("ARN")
+		slow.permit("secretsmanager", other)
+		s.secret("RotateSecret", members{"SecretId": other, "RotationLambdaARN": slow.arn}).OK()
+		slow.wantCall(`"SecretId":"`+other+`","Step":"createSecret"`, `"RotationToken":"`)
+
 		token := members{"ClientRequestToken": strings.Repeat("1", 32)}
 		s.secret("RotateSecret", token).OK()
-		r.wantSteps(wait, allSteps)
+		r.wantSteps(wait/2, allSteps) // the other secret's first step still runs
 		r.wantValue(strings.Repeat("1", 32))
+		s.secret("CancelRotateSecret", members{"SecretId": other}).OK()
+		slow.wantNoCall(wait)
 		s.secret("GetSecretValue", members{"VersionStage": "AWSPREVIOUS"}).OK("first")
 		s.secret("RotateSecret", token).OK()
 		r.wantSteps(wait, "")
@@ -146,7 +155,8 @@ func TestRotationOfSecrets(t *testing.T) {
 		restart(4 * time.Hour)
 		r.wantSteps(2*time.Minute, allSteps)
 		after := s.describeSecret()
-		if !after.LastRotatedDate.After(*before.LastRotatedDate) || !after.NextRotationDate.After(*before.NextRotationDate) ||
+		if !after.LastRotatedDate.After(*before.LastRotatedDate) ||
+			!after.NextRotationDate.After(*before.NextRotationDate) ||
 			!slices.Equal(after.VersionIdsToStages[stuck], []string{"AWSPREVIOUS"}) {
 			s.t.Errorf("after the scheduled rotation: %s", s.secret("DescribeSecret", nil).Body)
 		}
