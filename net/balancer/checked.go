@@ -7,7 +7,7 @@ func (n *Node) Checked() iter.Seq2[*TargetGroup, Target] {
 	return func(yield func(*TargetGroup, Target) bool) {
 		for i := range n.Groups {
 			g := &n.Groups[i]
-			for _, t := range g.Targets {
+			for _, t := range g.Members() {
 				usable := n.Kind == Classic || g.Reaches(n.Zone, t)
 				if g.Check.Interval > 0 && !t.Draining && usable && !yield(g, t) {
 					return

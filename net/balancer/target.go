@@ -12,6 +12,11 @@ type TargetGroup struct {
 	Version  string   `json:",omitempty"` // "HTTP1", "HTTP2" or "GRPC"
 	Targets  []Target `json:",omitempty"`
 
+	// Functions replace Targets in a group of Lambda functions, and have no Addr. A host of an older release thus sees
+	// an empty group. Without a Check, they always get requests.
+	Functions  []Target `json:",omitempty"`
+	MultiValue bool     `json:",omitempty"` // their events and responses have lists of headers
+
 	// A group has either a Check, or the health that targets with the same IDs have in the group HealthFrom. A Classic
 	// Load Balancer has one group with its check, and another for each listener.
 	Check      HealthCheck `json:",omitzero"`
@@ -27,6 +32,17 @@ type TargetGroup struct {
 
 	CloseDeregistered bool `json:",omitempty"` // close a target's connections when it leaves Targets
 	CloseUnhealthy    bool `json:",omitempty"`
+}
+
+// IsLambda reports whether g has a function.
+func (g *TargetGroup) IsLambda() bool { return len(g.Functions) > 0 }
+
+// Members returns the Targets or the Functions.
+func (g *TargetGroup) Members() []Target {
+	if g.IsLambda() {
+		return g.Functions
+	}
+	return g.Targets
 }
 
 // Stickiness keeps a client with one target.
@@ -97,7 +113,7 @@ func (n *Node) Routable(g *TargetGroup, h Health) []Target {
 		results = h[g.HealthFrom]
 	}
 	var healthy, others []Target
-	for _, t := range g.Targets {
+	for _, t := range g.Members() {
 		switch near, passes := g.Reaches(n.Zone, t), results[t.ID].State == Healthy; {
 		case t.Draining:
 		case near && passes:

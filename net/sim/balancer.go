@@ -118,7 +118,7 @@ func (b *Balancers) Run(ctx context.Context, report func(balancer.Status)) error
 			if failure == "" {
 				s.Rev, s.Health = n.Rev, balancer.Health{}
 				for _, g := range n.Groups {
-					if g.HealthFrom == "" && len(g.Targets) > 0 {
+					if g.HealthFrom == "" && g.Check.Interval > 0 && len(g.Members()) > 0 {
 						s.Health[g.ID], interval = b.check(ctx, &n, &g), min(interval, g.Check.Interval)
 					}
 				}
@@ -141,7 +141,7 @@ func (b *Balancers) check(
 	ctx context.Context, n *balancer.Node, g *balancer.TargetGroup,
 ) map[string]balancer.TargetHealth {
 	results := map[string]balancer.TargetHealth{}
-	for _, t := range g.Targets {
+	for _, t := range g.Members() {
 		if !g.Reaches(n.Zone, t) {
 			continue
 		}

@@ -20,6 +20,7 @@ const stagger = 2 * time.Millisecond
 // A Checker is safe for concurrent use.
 type Checker struct {
 	dial    dialFunc
+	invoke  balancer.Invoker
 	changed chan struct{}
 
 	mu      sync.Mutex
@@ -40,9 +41,9 @@ type target struct {
 	streak int // consecutive results that contradict health
 }
 
-// New returns a Checker without targets.
-func New() *Checker {
-	return &Checker{dial: proxy.Dialer().DialContext, changed: make(chan struct{}, 1)}
+// New returns a Checker without targets. invoke may be nil if none will be a function.
+func New(invoke balancer.Invoker) *Checker {
+	return &Checker{dial: proxy.Dialer().DialContext, invoke: invoke, changed: make(chan struct{}, 1)}
 }
 
 // Changed receives a value after a check has changed the result of Health.
@@ -67,7 +68,7 @@ func (c *Checker) Apply(n balancer.Node, last balancer.Health) {
 	next := map[key]*target{}
 	var delay time.Duration
 	for g, registered := range n.Checked() {
-		k, p := key{g.ID, registered.ID}, newProbe(&n, g, registered.Addr)
+		k, p := key{g.ID, registered.ID}, newProbe(&n, g, registered)
 		t := &target{probe: p, health: last[k.group][k.target]}
 		switch old := c.targets[k]; {
 		case old != nil && old.probe == p:
@@ -92,7 +93,12 @@ func (c *Checker) Apply(n balancer.Node, last balancer.Health) {
 
 func (c *Checker) check(ctx context.Context, t *target) {
 	start := time.Now()
-	err := t.probe.run(ctx, c.dial)
+	var err error
+	if t.probe.function.target != "" {
+		err = t.probe.call(ctx, c.invoke)
+	} else {
+		err = t.probe.run(ctx, c.dial)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if ctx.Err() != nil {
@@ -105,6 +111,14 @@ func (c *Checker) check(ctx context.Context, t *target) {
 		default:
 		}
 	}
+}
+
+// CheckFunction checks a function of g once, for a simulated node.
+func CheckFunction(
+	ctx context.Context, n *balancer.Node, g *balancer.TargetGroup, t balancer.Target, invoke balancer.Invoker,
+) balancer.TargetHealth {
+	p := newProbe(n, g, t)
+	return p.result(p.call(ctx, invoke))
 }
 
 // record counts the result of one check, and reports whether the target's health has changed.

@@ -32,7 +32,7 @@ func tcpNode(targets ...balancer.Target) balancer.Node {
 
 // scripted returns a Checker whose connections succeed (+), are refused (-) or lack a descriptor (!) or a port (?).
 func scripted(t *testing.T, script string) (*Checker, *atomic.Int64) {
-	c, dials := New(), new(atomic.Int64)
+	c, dials := New(nil), new(atomic.Int64)
 	c.dial = func(context.Context, string, string) (net.Conn, error) {
 		conn, _ := net.Pipe()
 		errs := map[byte]error{'-': syscall.ECONNREFUSED, '!': syscall.EMFILE, '?': syscall.EADDRNOTAVAIL}
@@ -163,8 +163,8 @@ func TestProbes(t *testing.T) {
 	} {
 		p := newProbe(&balancer.Node{}, &balancer.TargetGroup{Version: tt.version, Check: balancer.HealthCheck{
 			Protocol: tt.protocol, Port: tt.addr.Port(), Path: tt.path, Codes: tt.codes, Timeout: time.Minute,
-		}}, netip.AddrPortFrom(tt.addr.Addr(), 0))
-		h := p.result(p.run(t.Context(), New().dial))
+		}}, balancer.Target{Addr: netip.AddrPortFrom(tt.addr.Addr(), 0)})
+		h := p.result(p.run(t.Context(), New(nil).dial))
 		got := h.Reason + " " + h.Description + " " + h.Cause
 		if (h.State == balancer.Healthy) != (tt.want == "") || !strings.HasPrefix(got, tt.want) {
 			t.Errorf("%s %s %q = %+v, want %q", tt.protocol, tt.version, tt.path, h, tt.want)
@@ -200,7 +200,7 @@ func TestProxyHeader(t *testing.T) {
 	} {
 		p := probe{HealthCheck: balancer.HealthCheck{Protocol: balancer.TCP, Timeout: time.Minute},
 			addr: l.Addr().(*net.TCPAddr).AddrPort(), proxyProtocol: version}
-		if err := p.run(t.Context(), New().dial); err != nil {
+		if err := p.run(t.Context(), New(nil).dial); err != nil {
 			t.Fatal(err)
 		}
 		conn, err := l.Accept()

@@ -27,15 +27,43 @@ type probe struct {
 	version       string
 	addr          netip.AddrPort
 	proxyProtocol int
+	function      function // zero for a target with an address
 }
 
-func newProbe(n *balancer.Node, g *balancer.TargetGroup, addr netip.AddrPort) probe {
+type function struct {
+	key
+	multiValue bool
+}
+
+func newProbe(n *balancer.Node, g *balancer.TargetGroup, t balancer.Target) probe {
+	if g.IsLambda() {
+		return probe{HealthCheck: g.Check, kind: n.Kind, function: function{key{g.ID, t.ID}, g.MultiValue}}
+	}
 	return probe{HealthCheck: g.Check, kind: n.Kind, version: g.Version, proxyProtocol: g.ProxyProtocol,
-		addr: netip.AddrPortFrom(addr.Addr(), cmp.Or(g.Check.Port, addr.Port()))}
+		addr: netip.AddrPortFrom(t.Addr.Addr(), cmp.Or(g.Check.Port, t.Addr.Port()))}
 }
 
 func (p *probe) grpc() bool  { return p.version == "GRPC" }
 func (p *probe) http2() bool { return p.version == "HTTP2" || p.grpc() }
+
+// call checks a function once.
+func (p *probe) call(ctx context.Context, invoke balancer.Invoker) error {
+	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
+	defer cancel()
+	g := &balancer.TargetGroup{ID: p.function.group, MultiValue: p.function.multiValue, Check: p.HealthCheck}
+	code, err := proxy.CheckFunction(ctx, invoke, g, p.function.target)
+	if err != nil && ctx.Err() != nil {
+		return errNoResponse
+	}
+	return cmp.Or(err, p.checkCode(code))
+}
+
+func (p *probe) checkCode(code int) error {
+	if !matches(cmp.Or(p.Codes, "200"), code) {
+		return codeError(code)
+	}
+	return nil
+}
 
 // run checks the target once.
 func (p *probe) run(ctx context.Context, dial dialFunc) error {
@@ -85,10 +113,7 @@ func (p *probe) exchange(ctx context.Context, conn net.Conn) error {
 		return nil
 	}
 	code, err := p.roundTrip(ctx, conn)
-	if err == nil && !matches(cmp.Or(p.Codes, "200"), code) {
-		return codeError(code)
-	}
-	return err
+	return cmp.Or(err, p.checkCode(code))
 }
 
 // roundTrip returns the target's HTTP or gRPC status. It follows no redirect.

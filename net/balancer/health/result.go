@@ -56,13 +56,16 @@ func (p *probe) result(err error) balancer.TargetHealth {
 
 func cause(err error) string {
 	var (
-		known failure
-		code  codeError
-		errno syscall.Errno
+		known  failure
+		lambda balancer.Failure
+		code   codeError
+		errno  syscall.Errno
 	)
 	switch {
 	case errors.As(err, &known):
 		return known.Error()
+	case errors.As(err, &lambda):
+		return "the function gave no response: " + lambda.Error()
 	case errors.As(err, &code):
 		return code.Error()
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET),

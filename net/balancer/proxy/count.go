@@ -65,6 +65,18 @@ func (x *exchange) countTraits(c *stats.Counts) {
 	if x.violation != nil {
 		c.N[stats.NonCompliantRequests]++
 	}
+	if x.target != nil && x.group.IsLambda() {
+		x.countFunction(c)
+	}
+}
+
+func (x *exchange) countFunction(c *stats.Counts) {
+	c.N[stats.LambdaBytes] += uint64(x.received.Load() + x.sent)
+	if f := x.functionFailure(); f.IsInternal() {
+		c.N[stats.LambdaInternalErrors]++
+	} else if f != "" {
+		c.N[stats.LambdaUserErrors]++
+	}
 }
 
 // countOpen counts the open connections once in each minute. It waits for the middle, so that the count cannot slip

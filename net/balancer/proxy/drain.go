@@ -24,7 +24,7 @@ func (t *target) acquire() bool {
 func (p *Proxy) install(next *config) {
 	open := map[*target]bool{}
 	for _, g := range next.groups {
-		for _, spec := range g.Targets {
+		for _, spec := range g.Members() {
 			t := g.targets[g.targetKey(spec)]
 			open[t] = !spec.Draining
 			if !spec.Draining {

@@ -166,6 +166,9 @@ func (x *exchange) forward() error {
 	defer x.target.outstanding.Add(-1)
 	x.watchdog.setTarget(x.target)
 	x.rewriteHeader()
+	if g.IsLambda() {
+		return x.forwardToFunction()
+	}
 	if g.http2() {
 		return x.forwardHTTP2(stream)
 	}

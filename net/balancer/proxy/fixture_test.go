@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bufio"
+	"context"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -19,6 +20,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -119,6 +121,7 @@ type fixture struct {
 	addr, port string
 	client     *http.Client // uses HTTP/2 with HTTPS
 	lines      chan string
+	function   atomic.Pointer[balancer.Invoker]
 }
 
 func start(t *testing.T, protocol balancer.Protocol, targets ...netip.AddrPort) *fixture {
@@ -140,7 +143,7 @@ func (f *fixture) serve(l net.Listener) {
 		case f.lines <- string(line):
 		default:
 		}
-	}})
+	}, Invoke: func(ctx context.Context, c balancer.Call) balancer.Result { return (*f.function.Load())(ctx, c) }})
 	f.proxy = p
 	f.apply()
 	go p.Serve(l)

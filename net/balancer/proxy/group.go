@@ -29,7 +29,7 @@ func newGroup(spec *balancer.TargetGroup, old *group, b *budget) *group {
 	}
 	g := &group{TargetGroup: spec, key: xxhash.Sum64String(spec.ID), targets: map[uint64]*target{}, turn: old.turn}
 	inService := old.hasWarmTarget(time.Now())
-	for _, t := range spec.Targets {
+	for _, t := range spec.Members() {
 		key, to := g.targetKey(t), endpoint{t.Addr, encrypted(spec.Protocol)}
 		if g.targets[key] = old.targets[key]; g.targets[key] == nil || g.targets[key].endpoint != to {
 			g.targets[key] = &target{endpoint: to, id: t.ID, key: key, budget: b, latecomer: inService}
@@ -71,7 +71,7 @@ func (g *group) setHealth(node *balancer.Node, h balancer.Health) {
 		ids[spec.ID] = true
 	}
 	routable := make([]*target, 0, len(chosen))
-	for _, spec := range g.Targets {
+	for _, spec := range g.Members() {
 		t, state := g.targets[g.targetKey(spec)], results[spec.ID].State
 		switch {
 		case state == t.state:

@@ -81,7 +81,7 @@ func (l logLine) stages(start time.Time, r *record, decimals int) logLine {
 func (l logLine) sizes(r *record) logLine { return l.number(r.received.Load()).number(r.sent) }
 
 func (r *record) targetAddr() string {
-	if r.target == nil {
+	if r.target == nil || !r.target.addr.IsValid() { // a function has no address
 		return ""
 	}
 	return r.target.addr.String()
@@ -159,7 +159,8 @@ func (x *exchange) applicationLine(l logLine) logLine {
 	v := cmp.Or(x.violation, new(violation))
 	l = x.commonFields(l.words(kind).time(time.Now(), microseconds), 3).
 		words(group).quoted(x.trace, domain, h.certificate).words(priority).time(x.start, microseconds).
-		quoted(action, location, "", x.targetAddr(), formatStatus(x.targetStatus), v.class, v.reason)
+		quoted(action, location, string(x.functionFailure())).
+		quoted(x.targetAddr(), formatStatus(x.targetStatus), v.class, v.reason)
 	return fmt.Appendf(l, "TID_%016x%016x ", x.session.start.UnixNano(), x.session.id)
 }
 

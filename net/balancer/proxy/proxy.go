@@ -45,11 +45,15 @@ type Options struct {
 
 	// Memory is the limit of the process in bytes, by default 256 MiB.
 	Memory int64
+
+	// Invoke calls the targets that are Lambda functions. It may be nil if there are none.
+	Invoke balancer.Invoker
 }
 
 // A Proxy is safe for concurrent use.
 type Proxy struct {
 	log    func([]byte)
+	invoke balancer.Invoker
 	budget *budget
 	tls    *tls.Config // has the keys of session tickets
 	config atomic.Pointer[config]
@@ -72,6 +76,7 @@ type Proxy struct {
 func New(o Options) *Proxy {
 	p := &Proxy{
 		log:    o.Log,
+		invoke: o.Invoke,
 		budget: newBudget(cmp.Or(o.Memory, 256<<20)),
 		tls:    &tls.Config{GetConfigForClient: configForClient},
 	}

@@ -44,6 +44,9 @@ const (
 	GRPCRequests
 	NonStickyRequests
 	NonCompliantRequests
+	LambdaBytes
+	LambdaUserErrors
+	LambdaInternalErrors
 
 	numCounters
 )

@@ -41,6 +41,7 @@ type fixture struct {
 	drainTime   time.Duration
 	node        balancer.Node
 	troubles    trouble.List
+	invoke      balancer.Invoker
 
 	supervisor *Supervisor
 	stop       func()
@@ -122,7 +123,7 @@ func (f *fixture) restart() {
 	f.stop()
 	logs, err := spool.Open(spool.Options{Dir: f.logDir, MaxFile: maxLines, Troubles: &f.troubles})
 	check(f.t, err)
-	s, err := New(Options{Logs: logs, Troubles: &f.troubles,
+	s, err := New(Options{Logs: logs, Troubles: &f.troubles, Invoke: f.invoke,
 		Namespace: func(string) (ns *link.NS, err error) {
 			err = f.ns.Load().Do(func() error { ns, err = link.Here(); return err })
 			return ns, err

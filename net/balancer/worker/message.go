@@ -43,7 +43,7 @@ type reply struct {
 
 // attachments follow a message's JSON. Whoever receives descriptors must close them.
 type attachments struct {
-	lines []byte
+	lines []byte // of the access log; or a function's event or result
 	fds   []int
 }
 
@@ -76,13 +76,25 @@ func send(conn *net.UnixConn, message any, a attachments) error {
 }
 
 func receive(conn *net.UnixConn, message any, limit header) (attachments, error) {
-	var h header
-	if err := binary.Read(conn, binary.BigEndian, &h); err != nil {
+	h, err := receiveHeader(conn, limit)
+	if err != nil {
 		return attachments{}, err
 	}
-	if h.JSON > limit.JSON || h.Lines > limit.Lines || h.FDs > limit.FDs {
-		return attachments{}, fmt.Errorf("the message is too large: %+v", h)
+	return h.receive(conn, message)
+}
+
+func receiveHeader(conn *net.UnixConn, limit header) (h header, err error) {
+	if err := binary.Read(conn, binary.BigEndian, &h); err != nil {
+		return h, err
 	}
+	if h.JSON > limit.JSON || h.Lines > limit.Lines || h.FDs > limit.FDs {
+		return h, fmt.Errorf("the message is too large: %+v", h)
+	}
+	return h, nil
+}
+
+// receive reads the rest of the message.
+func (h header) receive(conn *net.UnixConn, message any) (attachments, error) {
 	body := make([]byte, h.JSON+h.Lines)
 	if _, err := io.ReadFull(conn, body); err != nil {
 		return attachments{}, err

@@ -48,6 +48,7 @@ type node struct {
 	current   *process
 	origin    origin // of a worker that would start now
 	sockets   sockets
+	relay     *relay // nil until the node has had a function
 	health    balancer.Health
 	started   time.Time
 	backoff   time.Duration
@@ -76,6 +77,7 @@ func (n *node) set(want *balancer.Node) {
 // run returns when the node is deleted and its workers are gone, or when ctx ends.
 func (n *node) run(ctx context.Context, found []*process) {
 	defer n.opt.Logs.Cut(n.id)
+	defer func() { n.relay.stop() }()
 	defer n.draining.Wait()
 	defer n.sockets.close()
 	n.traffic.Store(n.id, &n.recorder)
@@ -174,9 +176,15 @@ func (n *node) serve(ctx context.Context, want *balancer.Node) error {
 			n.current, n.failure = nil, errRestarting
 		}
 		n.sockets.close()
-		n.forwarded = balancer.Status{}
+		n.relay.stop()
+		n.relay, n.forwarded = nil, balancer.Status{}
 	}
 	n.origin = now
+
+	var relayErr error
+	if n.relay == nil && hasFunctions(want) {
+		n.relay, relayErr = startRelay(ctx, ns, n.id, n.opt.Invoke)
+	}
 
 	ports := portsOf(want)
 	listenErr := n.sockets.listen(ns, ports) // the other listeners need not wait
@@ -194,7 +202,7 @@ func (n *node) serve(ctx context.Context, want *balancer.Node) error {
 		ports = n.current.ports
 	}
 	n.sockets.retain(ports)
-	return cmp.Or(err, n.failure, listenErr)
+	return cmp.Or(err, n.failure, listenErr, relayErr)
 }
 
 // start starts a worker, unless that must wait. The current one drains only after the new one serves.

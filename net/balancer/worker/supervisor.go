@@ -33,6 +33,9 @@ type Options struct {
 	// Idle returns the IDs of a node's Drains to whose targets the kernel forwards no connection.
 	Idle func(balancer.Node) ([]string, error)
 
+	// Invoke passes a node's call of a Lambda function to the front end.
+	Invoke balancer.Invoker
+
 	Logs     *spool.Spool
 	PostLog  spool.Post
 	Troubles *trouble.List

@@ -11,6 +11,9 @@
 //
 // The supervisor opens the listening sockets and keeps a copy. Connections therefore wait in the kernel while a worker
 // is replaced, and an upgrade gives the same sockets to the new worker before the old one drains.
+//
+// Only a node with a Lambda function among its targets has a second socket, on which its workers do speak first
+// (function.go).
 package worker
 
 import (
@@ -87,8 +90,8 @@ func run() error {
 	signal.Ignore(unix.SIGPIPE)
 	log.SetOutput(io.Discard)
 
-	w := &worker{checker: health.New(), sockets: sockets{}, listeners: map[uint16]net.Listener{}}
-	w.proxy = proxy.New(proxy.Options{Log: w.logs.add, Memory: maxMemory})
+	w := &worker{checker: health.New(invoke), sockets: sockets{}, listeners: map[uint16]net.Listener{}}
+	w.proxy = proxy.New(proxy.Options{Log: w.logs.add, Memory: maxMemory, Invoke: invoke})
 	go func() {
 		for range w.checker.Changed() {
 			w.publishHealth()
