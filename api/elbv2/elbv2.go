@@ -50,7 +50,7 @@ var actions = service.Table[*server]{
 	"ModifyRule":                     service.Write((*server).modifyRule),
 	"ModifyTargetGroup":              service.Write((*server).modifyTargetGroup),
 	"ModifyTargetGroupAttributes":    service.Write((*server).modifyTargetGroupAttributes),
-	"RegisterTargets":                service.Write((*server).registerTargets),
+	"RegisterTargets":                service.Prepare((*server).checkInvocation, (*server).registerTargets),
 	"RemoveListenerCertificates":     service.Write((*server).removeListenerCertificates),
 	"RemoveTags":                     service.Write((*server).removeTags),
 	"SetIpAddressType":               service.Write((*server).setIPAddressType),

@@ -44,8 +44,13 @@ func configureCheck(g *elb.TargetGroup, in *wire.ModifyTargetGroupInput) error {
 			return invalid("The health check port must be '%s' or from 1 to 65535.", trafficPort)
 		}
 	}
+	if g.IsLambda() {
+		if err := configureLambdaCheck(g, in); err != nil {
+			return err
+		}
+	}
 	switch {
-	case !valueOr(in.HealthCheckEnabled, true):
+	case !valueOr(in.HealthCheckEnabled, true) && !g.IsLambda():
 		return invalid("Health check enabled must be true for target groups with target type '%s'", g.TargetType)
 	case c.Timeout > longest:
 		return invalid("Health check interval must be greater than the timeout.")

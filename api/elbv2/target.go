@@ -19,6 +19,8 @@ func parseTargets(g *elb.TargetGroup, list []wire.TargetDescription) (all []elb.
 	for _, in := range list {
 		t := elb.Target{Port: cmp.Or(uint16(query.Val(in.Port)), g.Port), Zone: query.Val(in.AvailabilityZone)}
 		switch {
+		case g.IsLambda():
+			t, err = parseFunction(g, &in)
 		case g.TargetType == "ip":
 			t.IP, err = parseAddr(in.Id, g.IPv6)
 		case cloud.CheckID("i", *in.Id) != nil:
@@ -99,16 +101,20 @@ func (*server) describeTargetHealth(
 		})
 	}
 	described := service.Convert(all, func(t *elb.TargetState) wire.TargetHealthDescription {
-		if t.IP.IsValid() && t.ID != "" {
+		if t.InstanceID == "" && t.ID != "" {
 			t.Zone = cmp.Or(t.Zone, elb.AllZones)
 		}
-		return wire.TargetHealthDescription{
+		d := wire.TargetHealthDescription{
 			Target: &wire.TargetDescription{Id: new(t.Name()), Port: new(int64(t.Port)),
 				AvailabilityZone: service.Optional(t.Zone)},
 			HealthCheckPort: new(strconv.Itoa(int(cmp.Or(g.Check.Port, t.Port)))),
 			TargetHealth: &wire.TargetHealth{State: new(string(t.State)), Reason: service.Optional(t.Reason),
 				Description: service.Optional(t.Description)},
 		}
+		if g.IsLambda() {
+			d.Target.Port, d.HealthCheckPort = nil, nil
+		}
+		return d
 	})
 	return &wire.DescribeTargetHealthOutput{TargetHealthDescriptions: described}, err
 }

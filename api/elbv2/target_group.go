@@ -39,7 +39,7 @@ func (s *server) createTargetGroup(
 		err = g.Add(ctx, tx, s.Site.Region)
 	case old.Name == g.Name && old.VpcID == g.VpcID && old.Protocol == g.Protocol && old.Version == g.Version &&
 		old.Port == g.Port && old.TargetType == g.TargetType && old.IPv6 == g.IPv6 && old.Check == g.Check &&
-		hasTags(old.Tags, g.Tags):
+		old.Unchecked == g.Unchecked && hasTags(old.Tags, g.Tags):
 		g = &old
 	default:
 		err = cloud.Faultf("DuplicateTargetGroupName",
@@ -58,6 +58,10 @@ func parseGroup(account string, in *wire.CreateTargetGroupInput) (*elb.TargetGro
 	switch err := checkName(g.Name); {
 	case err != nil:
 		return nil, err
+	case g.IsLambda():
+		if err := completeLambdaGroup(g, in); err != nil {
+			return nil, err
+		}
 	case g.TargetType != "instance" && g.TargetType != "ip":
 		return nil, unsupported("the target type " + g.TargetType)
 	case g.Protocol == "" || g.Port == 0 || g.VpcID == "":
@@ -144,7 +148,7 @@ func describeGroup(g *elb.TargetGroup) wire.TargetGroup {
 		Protocol: new(string(g.Protocol)), ProtocolVersion: service.Optional(g.Version), Port: new(int64(g.Port)),
 		TargetType: &g.TargetType, IpAddressType: new(family(g.IPv6)),
 
-		HealthCheckEnabled:         new(true),
+		HealthCheckEnabled:         new(!g.Unchecked),
 		HealthCheckProtocol:        new(string(c.Protocol)),
 		HealthCheckPort:            new(trafficPort),
 		HealthCheckPath:            service.Optional(c.Path),
@@ -158,6 +162,10 @@ func describeGroup(g *elb.TargetGroup) wire.TargetGroup {
 	}
 	if c.Port != 0 {
 		out.HealthCheckPort = new(strconv.Itoa(int(c.Port)))
+	}
+	if g.IsLambda() {
+		out.VpcId, out.Protocol, out.ProtocolVersion, out.Port = nil, nil, nil, nil
+		out.HealthCheckProtocol, out.HealthCheckPort = nil, nil
 	}
 	if g.Version == grpc {
 		out.Matcher = &wire.Matcher{GrpcCode: &c.Codes}

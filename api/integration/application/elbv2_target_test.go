@@ -27,7 +27,6 @@ func TestTargetGroups(t *testing.T) {
 		$create Name=web Protocol=HTTP -> $web $alb >HTTP1< >traffic-port< <HttpCode>200< TimeoutSeconds>5<
 		$create Name=web Protocol=HTTP HealthCheckPath=/a -> DuplicateTargetGroupName
 		$create Name=grpc Protocol=HTTP ProtocolVersion=GRPC -> <GrpcCode>12< >/AWS.ALB/healthcheck<
-		$create Name=x Protocol=HTTP TargetType=lambda -> ValidationError lambda
 		$create Name=x Protocol=TCP TargetType=alb -> ValidationError alb
 		$create Name=x Protocol=TCP ProtocolVersion=HTTP2 -> ValidationError version
 		$create Name=x Protocol=GENEVE -> ValidationError GENEVE

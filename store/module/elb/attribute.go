@@ -117,6 +117,15 @@ var groupAttributes = []attribute{
 	{"target_health_state.unhealthy.draining_interval_seconds", nlb, "0", fixed},
 }
 
+var lambdaAttributes = slices.Concat(groupAttributes, []attribute{{multiValue, alb, "false", boolean}})
+
+func (g *TargetGroup) attributeTable() []attribute {
+	if g.IsLambda() {
+		return lambdaAttributes
+	}
+	return groupAttributes
+}
+
 func (a attribute) allows(value string) bool {
 	if a.values == anyText {
 		return len(value) <= maxAttribute && !strings.ContainsFunc(value, unicode.IsControl)
@@ -225,7 +234,7 @@ func (l *Listener) SetAttributes(changes Attributes) error {
 
 // AllAttributes returns the attributes of g.
 func (g *TargetGroup) AllAttributes() Attributes {
-	all := defaults(groupAttributes, g.Kind())
+	all := defaults(g.attributeTable(), g.Kind())
 	if g.HasUDP() {
 		all[closeDrained], all[closeUnhealthy] = "true", "false"
 	} else if g.Kind() == nlb && g.TargetType == "ip" {
@@ -237,7 +246,7 @@ func (g *TargetGroup) AllAttributes() Attributes {
 
 // SetAttributes validates and applies changes.
 func (g *TargetGroup) SetAttributes(ctx context.Context, rx store.Rx, changes Attributes) error {
-	if err := g.AllAttributes().change(groupAttributes, g.Kind(), &g.Attributes, changes); err != nil {
+	if err := g.AllAttributes().change(g.attributeTable(), g.Kind(), &g.Attributes, changes); err != nil {
 		return err
 	}
 	c := g.config(true)
@@ -273,11 +282,14 @@ func (l *Listener) CheckAttribute(name, value string) error {
 
 // CheckAttribute validates one attribute of g by itself, and changes nothing.
 func (g *TargetGroup) CheckAttribute(name, value string) error {
-	return g.AllAttributes().change(groupAttributes, g.Kind(), new(map[string]string), Attributes{name: value})
+	return g.AllAttributes().change(g.attributeTable(), g.Kind(), new(map[string]string), Attributes{name: value})
 }
 
-// DeregistrationDelay returns for how long the targets of g drain.
+// DeregistrationDelay returns for how long the targets of g drain. As on AWS, a function does not.
 func (g *TargetGroup) DeregistrationDelay() time.Duration {
+	if g.IsLambda() {
+		return 0
+	}
 	return g.AllAttributes().seconds("deregistration_delay.timeout_seconds")
 }
 

@@ -86,7 +86,11 @@ func v2Config(ctx context.Context, rx store.Rx, lb *LoadBalancer, c *balancer.Co
 			return err
 		}
 		group := g.config(a.on(crossZone))
-		group.Targets = Usable(targets, g.Port)
+		if usable := Usable(targets, g.Port); g.IsLambda() {
+			group.Functions = usable
+		} else {
+			group.Targets = usable
+		}
 		c.Groups = append(c.Groups, group)
 	}
 	return err
@@ -141,6 +145,10 @@ func (g *TargetGroup) config(balancerCrossZone bool) balancer.TargetGroup {
 		PreserveClient:    a.on(preserveClient),
 		CloseDeregistered: a.on(closeDrained),
 		CloseUnhealthy:    a.on(closeUnhealthy),
+		MultiValue:        a.on(multiValue),
+	}
+	if g.Unchecked {
+		c.Check = balancer.HealthCheck{}
 	}
 	if a.on("proxy_protocol_v2.enabled") {
 		c.ProxyProtocol = 2

@@ -57,6 +57,9 @@ func (x *exam) group(ctx context.Context, g *TargetGroup, port uint16) (Verdict,
 	}
 	count := map[balancer.State]int{}
 	for _, d := range all {
+		if d.TargetHealth == unchecked { // it gets all requests
+			d.State = balancer.Healthy
+		}
 		count[d.State]++
 	}
 	h := GroupHealth{Healthy: count[balancer.Healthy], Total: len(all) - count[Draining]}
@@ -96,7 +99,7 @@ func (x *exam) trafficBlocks(ctx context.Context, g *TargetGroup, all []Diagnosi
 		i := slices.IndexFunc(d.Checks, func(c Check) bool { return c.State == balancer.Healthy })
 		var blocks []Block
 		switch to := netip.AddrPortFrom(d.Addr.Addr(), max(d.Port, port)); {
-		case i < 0:
+		case i < 0 || g.IsLambda():
 			continue
 		case preserves:
 			blocks, err = x.clientBlocks(ctx, to, g.Protocol)

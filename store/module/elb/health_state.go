@@ -57,7 +57,7 @@ func Diagnose(ctx context.Context, rx store.Rx, arn string, names ...string) ([]
 	all = slices.DeleteFunc(all, func(d Diagnosis) bool { return len(names) > 0 && !slices.Contains(names, d.Name()) })
 	for _, d := range all {
 		for i, c := range d.Checks {
-			if c.State == balancer.Healthy {
+			if c.State == balancer.Healthy || d.Function != "" {
 				continue
 			}
 			if d.Checks[i].Blocks, err = Blocks(ctx, rx, c.Node, d.Addr); err != nil {
@@ -91,6 +91,8 @@ func assess(ctx context.Context, rx store.Rx, arn string) ([]Diagnosis, error) {
 			d.TargetHealth = state(Draining, "Target.DeregistrationInProgress", "Target deregistration is in progress")
 		case t.Reason != "":
 			d.TargetHealth = state(Unused, t.Reason, t.Description)
+		case t.Function != "" && group.Check.Interval == 0:
+			d.TargetHealth = unchecked
 		default:
 			d.Addr = netip.AddrPortFrom(t.Addr, cmp.Or(group.Check.Port, t.Port))
 			for _, n := range nodes {

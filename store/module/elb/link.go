@@ -122,7 +122,7 @@ func (lb *LoadBalancer) checkRoute(r route, g, first *TargetGroup) error {
 	case g.Balancer != "" && g.Balancer != lb.ARN:
 		return cloud.Faultf("TargetGroupAssociationLimit",
 			"The following target groups cannot be associated with more than one load balancer: %s", g.ARN)
-	case g.VpcID != lb.VpcID:
+	case g.VpcID != lb.VpcID && !g.IsLambda():
 		return misconfigured("The target group '%s' is not in the load balancer's VPC.", g.ARN)
 	case !g.accepts(protocol):
 		return cloud.Faultf("IncompatibleProtocols",

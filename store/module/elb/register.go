@@ -12,9 +12,9 @@ import (
 // AllZones is the Zone of a request for an IP target that every node uses.
 const AllZones = "all"
 
-// Same reports whether two targets of a group are the same port of the same instance or address.
+// Same reports whether two targets of a group are the same port of the same instance or address, or the same function.
 func (t *Target) Same(other Target) bool {
-	return t.Port == other.Port && t.IP == other.IP && t.InstanceID == other.InstanceID
+	return t.Port == other.Port && t.IP == other.IP && t.InstanceID == other.InstanceID && t.Function == other.Function
 }
 
 // Register adds targets to g. One that is draining keeps its ID, so that its connections survive.
@@ -38,6 +38,9 @@ func (g *TargetGroup) Register(ctx context.Context, tx store.Tx, targets []Targe
 			have[i].Zone = t.Zone
 			changed = append(changed, have[i])
 		}
+	}
+	if g.IsLambda() && len(have) > 1 {
+		return errManyFunctions
 	}
 	if err := g.allowTargets(ctx, tx.Rx, before, len(have)-before); err != nil {
 		return err
@@ -75,8 +78,11 @@ func (g *TargetGroup) allowBalancerTargets(ctx context.Context, rx store.Rx, mor
 }
 
 func (g *TargetGroup) checkTargets(ctx context.Context, rx store.Rx, targets []Target) error {
-	if g.TargetType == "ip" {
+	switch g.TargetType {
+	case "ip":
 		return g.checkAddresses(ctx, rx, targets)
+	case LambdaType: // the API asks Lambda
+		return nil
 	}
 	for _, t := range targets {
 		instance, _, err := ec2.Instances.Find(ctx, rx, t.InstanceID)

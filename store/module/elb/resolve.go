@@ -32,7 +32,7 @@ func Resolve(ctx context.Context, rx store.Rx, lb *LoadBalancer, group string, i
 	}
 	if targets[0].InstanceID != "" {
 		err = resolveInstances(ctx, rx, all, ipv6)
-	} else {
+	} else if targets[0].IP.IsValid() {
 		err = resolveAddresses(ctx, rx, lb, all)
 	}
 	for i := range all {

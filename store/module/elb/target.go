@@ -8,12 +8,13 @@ import (
 	"eucad/store"
 )
 
-// A Target is one registration of an instance or an address.
+// A Target is one registration of an instance, an address or a function.
 type Target struct {
 	ID, AccountID string     // a new registration gets a NewID
 	Group         string     // the ARN of a target group or a Classic Load Balancer
 	InstanceID    string     `json:",omitempty"`
 	IP            netip.Addr `json:",omitzero"`
+	Function      string     `json:",omitempty"` // its ARN
 	Port          uint16     `json:",omitempty"` // 0 in a Classic Load Balancer
 	Zone          string     `json:",omitempty"` // of an IP; "" for all
 	Drained       time.Time  `json:",omitzero"`  // when draining ends, once it is deregistered
@@ -54,12 +55,12 @@ func DrainingTargets(ctx context.Context, r store.Reader) ([]Target, error) {
 	return Targets.Query(ctx, r, drainingTargets)
 }
 
-// Name returns the instance's ID or the address.
+// Name returns the instance's ID, the address or the function's ARN.
 func (t *Target) Name() string {
-	if t.InstanceID != "" {
-		return t.InstanceID
+	if t.IP.IsValid() {
+		return t.IP.String()
 	}
-	return t.IP.String()
+	return t.InstanceID + t.Function
 }
 
 // Draining reports whether t was deregistered.

@@ -18,9 +18,10 @@ type TargetGroup struct {
 	Protocol             balancer.Protocol
 	Version              string `json:",omitempty"` // of HTTP and HTTPS: "HTTP1", "HTTP2" or "GRPC"
 	Port                 uint16 // the default for targets
-	TargetType           string // "instance" or "ip"
+	TargetType           string // "instance", "ip" or LambdaType
 	IPv6                 bool   `json:",omitempty"`
 	Check                balancer.HealthCheck
+	Unchecked            bool `json:",omitempty"` // Check is disabled, which only a function allows
 
 	Former []string `json:",omitempty"` // the ARNs of load balancers that have forwarded to it
 
@@ -56,6 +57,7 @@ func (g *TargetGroup) Add(ctx context.Context, tx store.Tx, region string) error
 	switch vpc, _, err := ec2.Vpcs.Find(ctx, tx, g.VpcID); {
 	case err != nil:
 		return err
+	case g.IsLambda():
 	case vpc.AccountID != g.AccountID:
 		return invalid("The VPC ID '%s' is not found", cloud.Clip(g.VpcID))
 	case g.IPv6 && !vpc.HasIPv6():
