@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	downloadPath = "/_eucad/lambda/code"
+	downloadPath = Path + "code"
 	downloadTime = 10 * time.Minute // as on AWS
 )
 

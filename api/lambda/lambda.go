@@ -30,6 +30,7 @@ type Options struct {
 
 	Guests *serviceguest.Keeper
 	Pool   *pool.Pool // nil in a simulator that runs no functions
+	HTTP   *HTTP      // it can be used once New has returned
 
 	Messages   *traffic.DB
 	Deliveries *delivery.Queue
@@ -112,6 +113,7 @@ func New(o Options) service.Service {
 	s := &server{Options: o, code: o.Objects.Folder(lambda.Folder), logs: newLogBuffer(o.Deps)}
 	s.executions.byFunction, s.executions.unreserved = map[string]int64{}, map[string]int64{}
 	s.lanes.busy = map[string]int64{}
+	o.HTTP.s = s
 	o.Deliveries.Register(eventKind, s.runEvent)
 	o.Deliveries.Register(busKind, s.sendToBus)
 	o.Deliveries.Observe(principal, s.observeResult)

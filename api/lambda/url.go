@@ -16,11 +16,6 @@ import (
 
 const urlIDLength = 32
 
-// functionURL returns the text of the URL with an ID.
-func (s *server) functionURL(id string) string {
-	return "https://" + id + ".lambda-url." + s.Site.Region + ".on.aws/"
-}
-
 func (s *server) describeURL(u *lambda.URL) wire.FunctionUrlConfig {
 	const format = "2006-01-02T15:04:05.000000Z"
 	return wire.FunctionUrlConfig{FunctionArn: new(u.Target()), FunctionUrl: new(s.functionURL(u.ID)),

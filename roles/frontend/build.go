@@ -147,6 +147,7 @@ func (f *FrontEnd) buildControllers(policy place.Policy) {
 	f.Control = control.New(db, control.Options{Removed: f.Rescuer.Wake, Wake: f.wakeControl,
 		Blockers: blockers, Policy: policy, PublicRange: cfg.PublicRange})
 	f.Balancing = balancing.New(db, cfg.Site, f.Rescuer)
+	f.Functions = &balancing.Functions{DB: db, Invoke: f.functions.http.InvokeTarget}
 	f.locator, f.migrator = &orphan.Locator{Manager: f.newOrphans()}, f.newMigrator()
 	f.Sender = deliver.New(db, deliver.Options{Site: cfg.Site, Started: f.Control.Started, Fencing: f.Rescuer.Wake,
 		OtherAPIs: f.Hosts.OtherAPIs, Balancing: f.Balancing, Silence: f.Rescuer.Silence, Ready: f.locator.Ready})

@@ -148,6 +148,9 @@ const StoreFile = backup.StoreFile
 // API returns what answers requests.
 func (f *FrontEnd) API() http.Handler { return f.api }
 
+// Endpoint returns the handler of the API's address, which also serves function URLs.
+func (f *FrontEnd) Endpoint() http.Handler { return f.functions.http.Route(f.api) }
+
 // WebConsole returns the handler of the web console.
 func (f *FrontEnd) WebConsole() http.Handler { return f.web.Handler }
 

@@ -1,6 +1,8 @@
 package frontend
 
 import (
+	"net/url"
+
 	"eucad/api/delivery"
 	"eucad/api/lambda"
 	"eucad/api/lambda/pool"
@@ -9,6 +11,8 @@ import (
 	"eucad/api/service"
 	"eucad/api/serviceguest"
 	"eucad/api/sts"
+	"eucad/roles/config"
+	"eucad/roles/frontend/listen"
 	"eucad/roles/frontend/runner"
 	"eucad/store/cloud/place"
 )
@@ -17,12 +21,14 @@ import (
 type functions struct {
 	guests *serviceguest.Keeper
 	pool   *pool.Pool // nil in a simulator that runs none
+	http   *lambda.HTTP
 }
 
 func newFunctions(f *FrontEnd, policy place.Policy) functions {
 	simulated := f.opt.Simulated
 	fn := functions{guests: serviceguest.New(serviceguest.Options{DB: f.db, Zones: f.zones.Names, Policy: policy,
 		Attach: f.Guests.Attach, Supervisor: f.Disks.Images.AddSupervisor, Simulated: simulated})}
+	fn.http = &lambda.HTTP{ConsoleURL: f.cfg.ConsoleURL, OwnHosts: certifiesURLs(f.cfg)}
 	connect := f.opt.Development.Functions
 	if !simulated {
 		connect = func(g *serviceguest.Guest) (pool.Worker, func()) { return worker.NewClient(g), func() {} }
@@ -33,9 +39,21 @@ func newFunctions(f *FrontEnd, policy place.Policy) functions {
 	return fn
 }
 
+// certifiesURLs reports whether --tls-cert covers the host names of function URLs. An operator who has obtained that
+// wildcard has also put it into DNS, which nothing else tells.
+func certifiesURLs(cfg config.Config) bool {
+	endpoint, err := url.Parse(cfg.Endpoint)
+	if err != nil || cfg.TLSCert == "" {
+		return false
+	}
+	pair, err := listen.LoadKeyPair(cfg.TLSCert, cfg.TLSKey) // the API's listener reports an error
+	return err == nil && pair.Leaf.VerifyHostname(lambda.URLHost("any", endpoint.Hostname())) == nil
+}
+
 func (fn functions) service(d messaging.Deps, deliveries *delivery.Queue, o *objects) service.Service {
 	return lambda.New(lambda.Options{Deps: d.Deps, Objects: o.Store, Messages: d.Messages, Series: d.Series,
-		Count: d.Count, Deliveries: deliveries, Guests: fn.guests, Pool: fn.pool, IssueRole: sts.ServiceRole})
+		Count: d.Count, Deliveries: deliveries, Guests: fn.guests, Pool: fn.pool, HTTP: fn.http,
+		IssueRole: sts.ServiceRole})
 }
 
 func (fn functions) tasks() []runner.Task {

@@ -21,7 +21,7 @@ const lastUploadTime = 5 * time.Second
 
 // Run serves until ctx ends, and then lets answers under way finish.
 func (f *FrontEnd) Run(ctx context.Context) error {
-	servers, err := f.Sockets.Tasks(f.api, f.web.Handler, f.Admin(), f.admin.Metrics)
+	servers, err := f.Sockets.Tasks(f.Endpoint(), f.web.Handler, f.Admin(), f.admin.Metrics)
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,9 @@ import (
 )
 
 // openBalancers returns the driver of load balancer nodes that fits the host's network.
-func (h *host) openBalancers(post func(context.Context, plan.AccessLog) error) (balancer.Driver, error) {
+func (h *host) openBalancers(
+	post func(context.Context, plan.AccessLog) error, invoke balancer.Invoker,
+) (balancer.Driver, error) {
 	if h.fabric == nil {
 		return netsim.NewBalancers(), nil
 	}
@@ -25,7 +27,7 @@ func (h *host) openBalancers(post func(context.Context, plan.AccessLog) error) (
 	}
 	return worker.New(worker.Options{
 		Namespace: h.fabric.NodeNamespace, Forward: h.fabric.Forward, Forwarded: h.fabric.Forwarded,
-		Idle: h.fabric.Idle, Troubles: h.troubles, Logs: logs,
+		Idle: h.fabric.Idle, Troubles: h.troubles, Logs: logs, Invoke: invoke,
 		PostLog: func(ctx context.Context, f spool.File, gzipped []byte) error {
 			return post(ctx, plan.AccessLog{NodeID: f.NodeID, ID: f.ID, End: f.End, Gzip: gzipped})
 		},

@@ -194,6 +194,7 @@ func Run(ctx context.Context, c config.Config) (err error) {
 
 		balancers: func(ctx context.Context, s []balancer.Status) error { return f.Balancing.Report(ctx, name, s) },
 		accessLog: func(ctx context.Context, l plan.AccessLog) error { return f.AccessLogs.Take(ctx, name, l) },
+		invoke:    func(ctx context.Context, c balancer.Call) balancer.Result { return f.Functions.Call(ctx, name, c) },
 		tpm: func(ctx context.Context, u plan.TPMUpdate) (plan.TPMReply, error) {
 			return f.Guests.SyncTPM(ctx, name, u)
 		},
@@ -252,6 +253,7 @@ type hostOptions struct {
 
 	balancers func(ctx context.Context, s []balancer.Status) error
 	accessLog func(ctx context.Context, l plan.AccessLog) error
+	invoke    balancer.Invoker
 }
 
 // open brings the host's hypervisor and network under our hand. Guests and
@@ -292,7 +294,7 @@ func (h *host) open(ctx context.Context, c config.Config, o hostOptions) (err er
 	}
 	if err == nil {
 		no.ReportBalancers = o.balancers
-		no.Balancers, err = h.openBalancers(o.accessLog)
+		no.Balancers, err = h.openBalancers(o.accessLog, o.invoke)
 	}
 	if err != nil {
 		return errors.Join(err, h.close())

@@ -205,6 +205,12 @@ func (r *remote) openHost(ctx context.Context) error {
 		accessLog: func(ctx context.Context, l plan.AccessLog) error {
 			return r.up.Call(ctx, "POST", plan.AccessLogPath, l, nil)
 		},
+		invoke: func(ctx context.Context, c balancer.Call) (result balancer.Result) {
+			if r.up.Call(ctx, "POST", plan.FunctionCallPath, c, &result) != nil { // the node counts and logs it
+				return balancer.Result{Failure: balancer.ServiceUnreachable}
+			}
+			return result
+		},
 		tpm: func(ctx context.Context, u plan.TPMUpdate) (reply plan.TPMReply, err error) {
 			err = r.up.Call(ctx, "POST", plan.TPMPath, u, &reply)
 			return reply, err

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"eucad/net/balancer"
+	"eucad/net/balancer/health"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -31,6 +32,9 @@ func (c *Cloud) checkTarget(
 		return health, errNoWay
 	}
 	defer leave()
+	if g.IsLambda() {
+		return checkFunction(ctx, f, n, g, t)
+	}
 	var blocks []elb.Block
 	var instance cloud.Instance
 	err = f.DB().Read(ctx, func(rx store.Rx) error {
@@ -57,6 +61,24 @@ func (c *Cloud) checkTarget(
 		health = balancer.TargetHealth{State: balancer.Healthy}
 	}
 	return health, err
+}
+
+// checkFunction runs the real check, which needs no network.
+func checkFunction(
+	ctx context.Context, f *frontEnd, n *balancer.Node, g *balancer.TargetGroup, t balancer.Target,
+) (balancer.TargetHealth, error) {
+	var node elb.Node
+	err := f.DB().Read(ctx, func(rx store.Rx) (err error) {
+		node, _, err = elb.Nodes.Find(ctx, rx, n.ID)
+		return err
+	})
+	if err != nil {
+		return balancer.TargetHealth{}, err
+	}
+	return health.CheckFunction(ctx, n, g, t, func(ctx context.Context, c balancer.Call) balancer.Result {
+		c.Node = n.ID
+		return f.Functions.Call(ctx, node.Host, c)
+	}), nil
 }
 
 // reportBalancers brings the front end the statuses of the host's load balancer nodes.

@@ -102,7 +102,7 @@ func inputsOf(ctx context.Context, rx store.Rx, lb *elb.LoadBalancer, config *ba
 				set[input{kind: ec2.KindInstance, id: t.InstanceID}] = true
 				continue
 			}
-			hasAddresses = true
+			hasAddresses = hasAddresses || t.IP.IsValid()
 		}
 	}
 	if hasAddresses {

@@ -87,10 +87,12 @@ func summarize(c *balancer.Config, zone string, in balancer.Health) (out balance
 		}
 		out[g.ID] = map[string]balancer.TargetHealth{}
 		hasTarget, hasHealthy := false, false
-		for _, t := range g.Targets {
+		for _, t := range g.Members() {
 			hasTarget = hasTarget || !t.Draining
 			switch h := in[g.ID][t.ID]; {
 			case t.Draining || !g.Reaches(zone, t):
+			case g.IsLambda() && g.Check.Interval == 0:
+				hasHealthy = true
 			case h.State == balancer.Healthy:
 				out[g.ID][t.ID], hasHealthy = balancer.TargetHealth{State: h.State}, true
 			case h.State == balancer.Unhealthy:

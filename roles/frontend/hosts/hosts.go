@@ -73,6 +73,7 @@ type Controllers struct {
 	Sender     *deliver.Sender
 	Rescuer    *rescue.Rescuer
 	Balancing  *balancing.Controller
+	Functions  *balancing.Functions
 	FlowLogs   *flowlog.Writer
 	AccessLogs *accesslog.Writer // of load balancers
 }

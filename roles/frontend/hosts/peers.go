@@ -121,6 +121,7 @@ func (p *Peers) handler() http.Handler {
 	mux.HandleFunc("POST "+plan.AccessLogPath, peer.Handle(p.accessLog))
 	mux.HandleFunc("POST "+plan.TrafficPath, peer.Handle(p.Books.HandleTraffic))
 	mux.HandleFunc("POST "+plan.BalancersPath, peer.Handle(p.balancers))
+	mux.HandleFunc("POST "+plan.FunctionCallPath, peer.Handle(p.callFunction))
 	mux.HandleFunc("POST "+plan.IdentityPath, forCaller(p.Guests.SignIdentity))
 	mux.HandleFunc("POST "+plan.RolesPath, forCaller(p.Guests.InstanceRoles))
 	mux.HandleFunc("POST "+plan.TPMPath, forCaller(p.Guests.SyncTPM))
@@ -206,6 +207,11 @@ func (p *Peers) flows(ctx context.Context, in plan.Flows) (out struct{}, err err
 // balancers takes the statuses of the caller's load balancer nodes.
 func (p *Peers) balancers(ctx context.Context, all []balancer.Status) (out struct{}, err error) {
 	return out, p.Balancing.Report(ctx, peer.Caller(ctx).Name, all)
+}
+
+// callFunction runs a target of a load balancer on the caller.
+func (p *Peers) callFunction(ctx context.Context, c balancer.Call) (balancer.Result, error) {
+	return p.Functions.Call(ctx, peer.Caller(ctx).Name, c), nil
 }
 
 // dns takes what the caller answers from, or the results of its health checks.

@@ -163,7 +163,8 @@ func (t *term) serve(candidate context.Context, gossip *sync.WaitGroup) (success
 	go func() { stopped <- f.Run(ctx) }()
 
 	t.frontEnd = f
-	t.handlers = map[service]http.Handler{apiService: f.API(), consoleService: f.WebConsole(), adminService: f.Admin()}
+	t.handlers = map[service]http.Handler{apiService: f.Endpoint(), consoleService: f.WebConsole(),
+		adminService: f.Admin()}
 	t.serving.Store(true)
 	m.router.lead(t)
 	select {

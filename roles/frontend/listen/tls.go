@@ -91,9 +91,9 @@ func (s *Sockets) ownCertificates() (config *tls.Config, bundle string, err erro
 	if u, err := url.Parse(s.Config.Endpoint); err == nil && u.Hostname() != "" {
 		own.names = append(own.names, u.Hostname())
 	}
-	for _, name := range own.names { // BUCKET.HOST, S3 Control's ACCOUNT.HOST, and website endpoints
+	for _, name := range own.names { // BUCKET.HOST, S3 Control's ACCOUNT.HOST, websites and function URLs
 		if net.ParseIP(name) == nil {
-			own.names = append(own.names, "*."+name, "*.s3-website."+name)
+			own.names = append(own.names, "*."+name, "*.s3-website."+name, "*.lambda-url."+name)
 		}
 	}
 	own.names = append(own.names, "*.s3-control.internal") // eucad credentials uses it if the endpoint is an IP address

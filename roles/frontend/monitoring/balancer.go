@@ -47,6 +47,9 @@ var counters = []struct {
 	{stats.GRPCRequests, true, false, "GrpcRequestCount", "", ""},
 	{stats.NonStickyRequests, false, false, "NonStickyRequestCount", "", ""},
 	{stats.NonCompliantRequests, false, false, nonCompliant, nonCompliant, ""},
+	{stats.LambdaBytes, false, false, "LambdaTargetProcessedBytes", "", ""},
+	{stats.LambdaUserErrors, true, false, "LambdaUserError", "", ""},
+	{stats.LambdaInternalErrors, true, false, "LambdaInternalError", "", ""},
 }
 
 // addBalancers adds one task for each load balancer with its target groups.
@@ -142,7 +145,7 @@ func (lb *loadBalancer) sum(parts []*part, zone, group string) *stats.Counts {
 func (lb *loadBalancer) traffic(counts *stats.Counts, ofGroup bool) (all []series.Measure) {
 	for _, c := range counters {
 		name, unit, n := lb.pick(c.application, c.classic, c.network), "Count", counts.N[c.Counter]
-		if c.Counter == stats.Bytes || c.Counter == stats.IPv6Bytes {
+		if c.Counter == stats.Bytes || c.Counter == stats.IPv6Bytes || c.Counter == stats.LambdaBytes {
 			unit = "Bytes"
 		}
 		if name != "" && (n > 0 || c.always) && (c.ofGroups || !ofGroup) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"eucad/api/admin"
+	"eucad/api/lambda"
 	"eucad/api/service"
 	"eucad/api/sns"
 	"eucad/roles/frontend/guests"
@@ -53,7 +54,8 @@ func (s *Server) withControl(api http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// Signals to CloudFormation's wait handles are PUTs, which the control API does not use.
 		if p := r.URL.Path; !strings.HasPrefix(p, ControlPath) || p == service.HealthPath || p == sns.CertificatePath ||
-			p == guests.IdentityCertificatePath || r.Method == http.MethodPut {
+			p == guests.IdentityCertificatePath || strings.HasPrefix(p, lambda.Path) ||
+			r.Method == http.MethodPut {
 			api.ServeHTTP(w, r)
 		} else if user, password, _ := r.BasicAuth(); user == Key && password == Key {
 			control.ServeHTTP(w, r)

@@ -104,6 +104,7 @@ func TestReset(t *testing.T) {
 		c.match(c.signed("s3", "PUT", "bucket", ""), `^200`)
 		c.match(c.control("fail/us-east-1a"), `^200`)
 
+		c.match(do(c.request("GET", "_eucad/lambda/url/unknown/", "")), `(?s)^403.*Forbidden`) // no control command
 		r := c.request("POST", "_eucad/reset", "")
 		c.match(do(r), `^401`)
 		r.SetBasicAuth(Key, "other")

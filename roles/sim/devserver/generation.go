@@ -64,7 +64,7 @@ func (s *Server) start(ctx context.Context) (_ *generation, err error) {
 		return nil, errors.Join(err, g.Close())
 	}
 	f := g.FrontEnd()
-	g.api, g.console, g.admin = f.API(), f.WebConsole(), refuseMigration(f.Admin())
+	g.api, g.console, g.admin = f.Endpoint(), f.WebConsole(), refuseMigration(f.Admin())
 	if s.opt.CDK {
 		if err := g.bootstrapCDK(ctx, s.opt.Region); err != nil {
 			return nil, errors.Join(fmt.Errorf("bootstrap the CDK: %w", err), g.Close())

@@ -1,6 +1,7 @@
 package lambda
 
 import (
+	"context"
 	"strings"
 	"time"
 
@@ -29,6 +30,13 @@ var URLs = store.NewTable(
 	func(u *URL) (id, account string) { return u.ARN, u.AccountID },
 	store.Column[URL]{Name: "label", Value: func(u *URL) any { return u.ID }},
 )
+
+var urlWithID = URLs.Where("label = ?")
+
+// FindURL returns the URL with an ID, and whether it exists.
+func FindURL(ctx context.Context, r store.Reader, id string) (URL, bool, error) {
+	return URLs.First(ctx, r, urlWithID, id)
+}
 
 // Target returns the ARN that the URL calls, and whose policy applies.
 func (u *URL) Target() string { return strings.TrimSuffix(u.ARN, ":"+Latest) }
