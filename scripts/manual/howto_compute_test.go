@@ -10,6 +10,8 @@ var computeHowTos = []howTo{
 		before: "settings+=(--sim-nodes 3); " + preparedShell + "; eucad account create alice",
 		want:   `"available": 1\n.*\ni-\w+\tm5\.large\n.*SUCCESSFUL\th-`},
 	{page: "docs/use/aws-names.md", before: preparedShell, after: "aws ec2 describe-tags", want: `aws-names.*regional`},
+	{page: "docs/use/functions.md", before: preparedShell, after: "aws lambda list-functions --query 'length(Functions)'",
+		want: `Active\n0\n$`},
 	{page: "docs/use/scheduled-snapshots.md", before: preparedShell, want: `snap-\w+\tcompleted\t`},
 	{page: "docs/use/recycle-bin.md", before: preparedShell,
 		want: `vol-.*safety net.*\tcompleted\tprecious\n.*7d, for all deletions.*3d, for`},
