@@ -31,6 +31,16 @@ load_distro() {
 # on_debian succeeds on the releases whose packages the tests and the test guest are made of.
 on_debian() { [ "$(grep -csxE 'ID=debian|VERSION_ID="1[23]"' /etc/os-release)" = 2 ]; }
 
+# wants_packs succeeds if EUCAD_PACKS names some, or if it is not set and this machine can build the default ones.
+wants_packs() {
+	if [ -v EUCAD_PACKS ]; then [ -n "$EUCAD_PACKS" ]; else on_debian && [ "$(uname -m)" = x86_64 ]; fi
+}
+
+wanted_packs() {
+	wants_packs || return 0
+	if [ -v EUCAD_PACKS ]; then echo "$EUCAD_PACKS"; else "$root/scripts/image/pack" --defaults; fi
+}
+
 # packages NAME… installs those packages that are missing.
 packages() {
 	local missing=() p format

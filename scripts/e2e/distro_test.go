@@ -151,7 +151,7 @@ func TestPackageOnDebian13(t *testing.T) {
 
 func TestUpOnDebian13(t *testing.T) {
 	tier.Require(t, tier.Site)
-	dir := freshSystem(t, "trixie", "scripts/up --packages")
+	dir := freshSystem(t, "trixie", upPackages)
 	t.Setenv("SHARED_GOCACHE", inDir(t, dir, "go env GOCACHE"))
 	timeUp(t, dir, "current")
 }

@@ -138,7 +138,7 @@ func newCheckout(t *testing.T, repo string) (h *host, run func(script string, wa
 		log, _ := os.ReadFile(filepath.Join(h.dir, "eucad.log"))
 		return string(log)
 	}
-	h.env = []string{"EUCAD_DIR=" + h.dir}
+	h.env = []string{"EUCAD_DIR=" + h.dir, "EUCAD_PACKS="} // packs need the network, and minutes
 	// scripts/up must not see this machine's systemd or lock files in /run, nor change the mode of its /dev/kvm.
 	h.ok("bash", "-ec", `
 		mkdir "$1"; mount -t tmpfs -o mode=0755 run "$1"

@@ -36,8 +36,11 @@ func needsRootAnd(t testing.TB, tools ...string) {
 	}
 }
 
+// upPackages lists what scripts/up installs in testdata/fresh-debian, where it builds no packs.
+const upPackages = "EUCAD_PACKS= scripts/up --packages"
+
 // freshDebian returns a directory for testdata/fresh-debian, with a copy of this checkout in "current".
-func freshDebian(t testing.TB) string { return freshSystem(t, "bookworm", "scripts/up --packages") }
+func freshDebian(t testing.TB) string { return freshSystem(t, "bookworm", upPackages) }
 
 // freshSystem is freshDebian for any release. Its mirror has the packages that a command prints there.
 func freshSystem(t testing.TB, suite, listPackages string) string {
