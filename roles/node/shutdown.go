@@ -84,7 +84,7 @@ func (a *Agent) working() bool {
 func shutDown(ctx context.Context, d hyper.Driver, c clock.Clock, starting func() bool) (out Shutdown, err error) {
 	ctx, cancel := c.WithTimeout(ctx, hostShutdownTime)
 	defer cancel()
-	forced := map[string]bool{} // has all guests that were seen
+	forced := map[string]bool{} // has all tenants' guests that were seen
 	for start := c.Now(); ; {
 		late := clock.Since(c, start) >= plan.ShutdownTime
 		more := !late && starting() // before List, which then has what was starting
@@ -97,7 +97,11 @@ func shutDown(ctx context.Context, d hyper.Driver, c clock.Clock, starting func(
 		var wg sync.WaitGroup
 		for n, s := range all {
 			force := late || s.Paused || s.State == hyper.Still // a frozen guest cannot react
-			forced[s.ID] = force
+			if s.Service {                                      // it has nothing to save, and no power button
+				force = true
+			} else {
+				forced[s.ID] = force
+			}
 			wg.Go(func() {
 				call, cancel := c.WithTimeout(ctx, forceTime/2) // a hung guest must not hold up the next round
 				defer cancel()
