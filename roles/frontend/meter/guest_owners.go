@@ -1,7 +1,9 @@
 package meter
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,7 +26,8 @@ type nodeGuests struct {
 	owners map[string]guestOwner // by instance; never modified
 }
 
-type guestOwner struct{ account, zone string }
+// A guestOwner pays for a guest's traffic. For a service guest that is its tenant, who sees no such resource.
+type guestOwner struct{ account, zone, resource string }
 
 // of returns the owners of those IDs that are instances.
 func (c *guestOwners) of(ctx context.Context, rx store.Rx, node string, ids []string) (map[string]guestOwner, error) {
@@ -44,10 +47,7 @@ func (c *guestOwners) of(ctx context.Context, rx store.Rx, node string, ids []st
 		}
 	}
 	if unknown != nil {
-		err := ec2.EachInstanceOwner(ctx, rx, unknown, func(id, account, zone string) {
-			owners[id] = guestOwner{account, zone}
-		})
-		if err != nil {
+		if err := readOwners(ctx, rx, unknown, owners); err != nil {
 			return nil, err
 		}
 	}
@@ -56,4 +56,20 @@ func (c *guestOwners) of(ctx context.Context, rx store.Rx, node string, ids []st
 	}
 	c.byNode[node] = nodeGuests{last.read, owners}
 	return owners, nil
+}
+
+// readOwners adds those of some instances to owners.
+func readOwners(ctx context.Context, rx store.Rx, ids []string, owners map[string]guestOwner) error {
+	var accountIDs []string
+	err := ec2.EachInstanceOwner(ctx, rx, ids, func(id, account, zone string) {
+		owners[id], accountIDs = guestOwner{account, zone, id}, append(accountIDs, account)
+	})
+	slices.Sort(accountIDs)
+	accounts, accountsErr := store.Accounts.Among(ctx, rx, slices.Compact(accountIDs))
+	for _, id := range ids {
+		if a := accounts[owners[id].account]; a != nil && a.Tenant != "" {
+			owners[id] = guestOwner{account: a.Tenant, zone: owners[id].zone}
+		}
+	}
+	return cmp.Or(err, accountsErr)
 }

@@ -213,7 +213,7 @@ func (b *Books) TakeTraffic(ctx context.Context, node, zone string, t plan.Traff
 			}
 		}
 		for id, o := range guests {
-			meter(id, o.zone, o.account, id)
+			meter(id, o.zone, o.account, o.resource)
 		}
 		for id, n := range balancers {
 			meter(id, n.Zone, n.AccountID, n.Balancer)

@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"eucad/api/ec2/wire"
@@ -103,10 +105,14 @@ func readFleets(ctx context.Context, rx store.Rx, b *batch) error {
 func readVCPUs(ctx context.Context, rx store.Rx, b *batch) error {
 	for market, quota := range map[string]string{"OnDemand": cloud.QuotaVCPUs, "Spot": cloud.QuotaSpotVCPUs} {
 		used, err := ec2.UseByAccount(ctx, rx, quota)
-		if err != nil {
+		owners, ownersErr := store.Accounts.Among(ctx, rx, slices.Collect(maps.Keys(used)))
+		if err := cmp.Or(err, ownersErr); err != nil {
 			return err
 		}
 		for account, n := range used {
+			if a := owners[account]; a != nil && a.Tenant != "" { // service guests have a quota of their own
+				continue
+			}
 			put := b.resource(account, "AWS/Usage", "Service", "EC2", "Type", "Resource", "Resource", "vCPU",
 				"Class", "Standard/"+market)
 			put("ResourceCount", "None", float64(n))
