@@ -16,17 +16,24 @@ type names map[string]string
 // of returns the name of an account, or its id if it is gone.
 func (n names) of(id string) string { return cmp.Or(n[id], id) }
 
-// namesOf returns the names of the accounts that own some items.
-func namesOf[T any](ctx context.Context, rx store.Rx, items []T, account func(*T) string) (names, error) {
+// ownersOf returns the accounts that own some items.
+func ownersOf[T any](
+	ctx context.Context, rx store.Rx, items []T, account func(*T) string,
+) (map[string]*cloud.Account, error) {
 	ids := make([]string, len(items))
 	for at := range items {
 		ids[at] = account(&items[at])
 	}
 	slices.Sort(ids)
-	found, err := store.Accounts.Among(ctx, rx, slices.Compact(ids))
+	return store.Accounts.Among(ctx, rx, slices.Compact(ids))
+}
+
+// namesOf returns the names of the accounts that own some items. A companion has its tenant's.
+func namesOf[T any](ctx context.Context, rx store.Rx, items []T, account func(*T) string) (names, error) {
+	found, err := ownersOf(ctx, rx, items, account)
 	n := names{}
 	for id, a := range found {
-		n[id] = a.Name
+		n[id] = tenantName(a.Name)
 	}
 	return n, err
 }
@@ -58,7 +65,7 @@ func (s *Server) reportNames(ctx context.Context, account string, others ...stri
 	})
 	n := names{}
 	for _, a := range all {
-		n[a.ID] = a.Name
+		n[a.ID] = tenantName(a.Name)
 	}
 	return n, err
 }

@@ -106,6 +106,7 @@ type Server struct {
 
 	PowerSave bool   // nodes without instances may sleep
 	CABundle  string // see Credentials
+	Simulated bool   // its hosts are, so service guests need no packs
 
 	// Drained is called when instances are to leave a node; nil: it is seen in a while.
 	Drained func()
@@ -210,6 +211,7 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("POST /hosts/{name}/report", answer(s.reportHost))
 	mux.Handle("GET /members", answer(s.listMembers))
 	mux.Handle("DELETE /nodes/{name}", answer(s.removeNode))
+	mux.Handle("DELETE /nodes/{name}/service-guests", answer(s.vacate))
 	mux.Handle("GET /nodes/{name}/losses", answer(s.listLosses))
 	mux.Handle("POST /nodes/{name}/drain", answer(s.drain))
 	mux.Handle("GET /nodes/{name}/drain", answer(s.draining))

@@ -45,7 +45,8 @@ func (s *Server) accountConcerned(r *http.Request) (account string) {
 func findOwner(ctx context.Context, rx store.Rx, id string) (string, error) {
 	switch cloud.ResourceType(id) {
 	case "instance":
-		return ownerIn(ctx, rx, ec2.Instances, id)
+		i, _, err := ec2.Instances.Find(ctx, rx, id)
+		return tenantOf(&i), err
 	case "volume":
 		return ownerIn(ctx, rx, ec2.Volumes, id)
 	case "snapshot":

@@ -19,6 +19,17 @@ func residentsOf(ctx context.Context, rx store.Rx, name string) ([]Resident, err
 	if err != nil {
 		return nil, err
 	}
+	tenants, err := tenantsOf(ctx, rx, all, func(r *Resident) string { return r.Account })
+	if err != nil {
+		return nil, err
+	}
+	for n := range all {
+		if r := &all[n]; tenants[r.Account] != "" {
+			if r.Account = tenants[r.Account]; r.Leaves {
+				r.What = endsByItself
+			}
+		}
+	}
 	nodes, err := elb.NodesOn(ctx, rx, name)
 	for _, n := range nodes {
 		r := Resident{ID: n.ID, Account: n.AccountID, State: n.State(), What: "belongs to a load balancer"}

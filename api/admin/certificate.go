@@ -98,7 +98,7 @@ func (s *Server) checkCertificates(ctx context.Context) ([]Finding, error) {
 				What: "clients may trust an old copy of ACM's CA, with which its key can impersonate any site",
 				Fix:  "run eucad ca replace acm, and follow its steps"})
 		}
-		accounts, err2 := store.Accounts.All(ctx, rx)
+		accounts, err2 := rx.Tenants(ctx)
 		for _, a := range accounts {
 			users, err := elb.ForeignCertificates(ctx, rx, s.Site, a.ID)
 			if err != nil {

@@ -111,8 +111,9 @@ func (s *Server) checkCloud(ctx context.Context) ([]Finding, error) {
 	types, typesErr := s.checkMachineTypes(ctx)
 	groups, groupsErr := s.checkMigrationGroups(ctx)
 	tokens, tokensErr := s.checkReusableTokens(ctx)
-	return slices.Concat(hosts, single, certificates, keys, types, groups, tokens),
-		errors.Join(hostsErr, err, certificatesErr, keysErr, typesErr, groupsErr, tokensErr)
+	packs, packsErr := s.checkPacks(ctx)
+	return slices.Concat(hosts, single, certificates, keys, types, groups, tokens, packs),
+		errors.Join(hostsErr, err, certificatesErr, keysErr, typesErr, groupsErr, tokensErr, packsErr)
 }
 
 // checkOtherHosts returns what all other hosts say of themselves.

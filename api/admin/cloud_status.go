@@ -44,6 +44,8 @@ type CloudStatus struct {
 	Instances map[string]int64 `json:"instances"` // likewise
 	Capacity  []Capacity       `json:"capacity"`
 
+	ServiceGuests map[string]int64 `json:"service_guests"` // by state; Instances leaves them out
+
 	Backup *LastBackup        `json:"backup"`          // nil if unknown
 	LogLag map[string]float64 `json:"log_lag_seconds"` // by place; nil without a continuous log
 	Work   *Activity          `json:"work"`            // nil if unknown
@@ -213,19 +215,19 @@ func (s *Server) cloudStatus(r *http.Request) (CloudStatus, error) {
 	if counted, err := counts(); err != nil {
 		c.Gaps = append(c.Gaps, Gap{"nodes, instances and work in progress", err.Error()})
 	} else {
-		c.Nodes, c.Instances, c.Work = counted.Nodes, counted.Instances, counted.Work
+		c.Nodes, c.Instances, c.ServiceGuests, c.Work = counted.Nodes, counted.Instances, counted.ServiceGuests, counted.Work
 	}
 	c.Judge()
 	return c, nil
 }
 
-// countsAndWork returns a CloudStatus with only Nodes, Instances and Work.
+// countsAndWork returns a CloudStatus with only the counts and Work.
 func (s *Server) countsAndWork(ctx context.Context) (c CloudStatus, _ error) {
 	o, err := s.overview(ctx)
 	if err != nil {
 		return c, err
 	}
-	c.Nodes, c.Instances = map[string]int64{}, o.Instances
+	c.Nodes, c.Instances, c.ServiceGuests = map[string]int64{}, o.Instances, o.ServiceGuests
 	for _, z := range o.Zones {
 		for state, n := range z.Nodes {
 			c.Nodes[state] += n

@@ -79,7 +79,7 @@ func (s *Server) describeZones(ctx context.Context, rx store.Rx, zones []route53
 func (s *Server) listDomains(r *http.Request) (all []Domain, err error) {
 	ctx := r.Context()
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		accounts, err := store.Accounts.All(ctx, rx)
+		accounts, err := rx.Tenants(ctx)
 		for _, a := range accounts {
 			domains, err := s.domainsOf(ctx, rx, &a)
 			if err != nil {

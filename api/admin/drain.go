@@ -2,7 +2,9 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"net/http"
+	"slices"
 
 	"eucad/store"
 	"eucad/store/cloud"
@@ -93,14 +95,20 @@ func stopAll(ctx context.Context, tx store.Tx, node string) error {
 // A Loss is what the removal of a lost node does to an instance or a volume.
 type Loss = ec2.Loss
 
-// listLosses answers GET /nodes/{name}/losses.
+// listLosses answers GET /nodes/{name}/losses. Service guests are no loss.
 func (s *Server) listLosses(r *http.Request) (all []Loss, err error) {
 	err = s.DB.Read(r.Context(), func(rx store.Rx) error {
 		all, err = ec2.Losses(r.Context(), rx, r.PathValue("name"))
 		if err != nil {
 			return err
 		}
-		names, err := namesOf(r.Context(), rx, all, func(l *Loss) string { return l.Account })
+		owner := func(l *Loss) string { return l.Account }
+		tenants, err := tenantsOf(r.Context(), rx, all, owner)
+		if err != nil {
+			return err
+		}
+		all = slices.DeleteFunc(all, func(l Loss) bool { return tenants[l.Account] != "" })
+		names, err := namesOf(r.Context(), rx, all, owner)
 		for n := range all {
 			all[n].Account = names.of(all[n].Account)
 		}
@@ -123,8 +131,15 @@ func (s *Server) removeNode(r *http.Request) (Member, error) {
 	if err := s.DB.Write(ctx, func(tx store.Tx) error { return vacate(ctx, tx, name) }); err != nil {
 		return Member{}, err
 	}
-	if err = h.RemoveHost(ctx, name); err == nil {
+	cordoned, err := s.evictServiceGuests(ctx, name)
+	if err == nil {
+		err = h.RemoveHost(ctx, name)
+	}
+	if err == nil {
 		s.drains.forget(name)
+	} else if cordoned { // a node that stays must stay in service
+		_, undoErr := s.setCordon(context.WithoutCancel(ctx), name, false)
+		err = errors.Join(err, undoErr)
 	}
 	return Member{Name: name}, err
 }

@@ -24,7 +24,8 @@ func (s *Server) previewDrain(r *http.Request) ([]cloud.DrainStep, error) {
 	instances, err := s.PreviewDrain(ctx, name, drainMode(r))
 	steps := append([]cloud.DrainStep{}, instances...)
 	for _, other := range residents {
-		if slices.ContainsFunc(instances, func(step cloud.DrainStep) bool { return step.ID == other.ID }) {
+		if at := slices.IndexFunc(instances, func(step cloud.DrainStep) bool { return step.ID == other.ID }); at >= 0 {
+			steps[at].Account = other.Account // the tenant of a service guest
 			continue
 		}
 		step := cloud.DrainStep{ID: other.ID, Account: other.Account, Action: cloud.ActionWait, Why: "it " + other.What}

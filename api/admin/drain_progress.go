@@ -87,7 +87,7 @@ func (s *Server) drainProgress(r *http.Request) ([]Departure, error) {
 			if d.Name, err = nameTag(ctx, rx, &i); err != nil {
 				return err
 			}
-			if d.Account = i.AccountID; d.Gone && i.State != cloud.Terminated {
+			if d.Account = tenantOf(&i); d.Gone && i.State != cloud.Terminated {
 				d.State, d.Node = string(i.State), i.Node
 				d.What, d.Busy = whereabouts(&i, boots[i.ID])
 			}

@@ -32,6 +32,8 @@ type Explanation struct {
 	Group string `json:"group,omitempty"` // the ARN of its Auto Scaling group
 	Stack string `json:"stack,omitempty"` // the ARN of the stack that created it, or its group
 
+	Service *ServiceGuest `json:"service,omitempty"` // absent for a tenant's own instance
+
 	Targets []Target `json:"targets,omitempty"` // its registrations with load balancers
 
 	// SystemsManager says why sessions and commands cannot reach a running instance.
@@ -99,7 +101,7 @@ func (s *Server) explain(r *http.Request) (Explanation, error) {
 		e.Targets, err = explainRegistrations(r.Context(), rx, e.Instance)
 		return err
 	})
-	if err == nil && e.State == string(cloud.Running) {
+	if err == nil && e.State == string(cloud.Running) && e.Service == nil {
 		e.SystemsManager, err = s.DiagnoseAgent(r.Context(), e.Account, e.Instance)
 	}
 	return e, err
@@ -122,8 +124,8 @@ func (s *Server) Explain(ctx context.Context, id string) (e Explanation, err err
 			return cloud.NotFound(id)
 		}
 		events, err := ec2.History(ctx, rx, id)
-		e = Explanation{Instance: id, Account: i.AccountID, Type: i.Type, State: string(i.State), Zone: i.Zone,
-			Node: i.Node, Starts: starts(events)}
+		e = Explanation{Instance: id, Account: tenantOf(&i), Type: i.Type, State: string(i.State), Zone: i.Zone,
+			Node: i.Node, Starts: starts(events), Service: newServiceGuest(&i)}
 		if why := i.Why(); why != nil {
 			e.Reason = why.Message
 		} else if i.Unresponsive() {

@@ -13,12 +13,14 @@ import (
 	"eucad/store/cloud"
 	asg "eucad/store/module/autoscaling"
 	cfn "eucad/store/module/cloudformation"
+	"eucad/store/module/lambda"
 )
 
-// An OwnerExplanation has either a stack or an Auto Scaling group.
+// An OwnerExplanation has a stack, an Auto Scaling group or a function.
 type OwnerExplanation struct {
-	Stack *StackExplanation `json:"stack,omitempty"`
-	Group *GroupExplanation `json:"group,omitempty"`
+	Stack    *StackExplanation    `json:"stack,omitempty"`
+	Group    *GroupExplanation    `json:"group,omitempty"`
+	Function *FunctionExplanation `json:"function,omitempty"`
 }
 
 // A StackExplanation says what a stack waits for, and why its latest operation has failed.
@@ -84,7 +86,7 @@ const (
 	explainedActivities = 5
 )
 
-// explainOwner answers GET /owners/explain?name=. The name may be an ARN, or begin with stack/ or group/.
+// explainOwner answers GET /owners/explain?name=. The name may be an ARN, or begin with stack/, group/ or function/.
 func (s *Server) explainOwner(r *http.Request) (e OwnerExplanation, err error) {
 	ctx, given := r.Context(), r.FormValue("name")
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
@@ -102,15 +104,24 @@ func (s *Server) explainOwner(r *http.Request) (e OwnerExplanation, err error) {
 		for _, g := range groups {
 			arns = append(arns, g.ID)
 		}
+		var functions []lambda.Function
+		if err == nil && len(arns) == 0 { // only now, because it reads all of them
+			functions, err = findFunctions(ctx, rx, strings.TrimPrefix(given, "function/"))
+		}
+		for _, f := range functions {
+			arns = append(arns, f.ARN)
+		}
 		switch {
 		case err != nil:
 		case len(arns) == 0:
-			err = cloud.Faultf(cloud.NoSuchEntity, "There is no load balancer, target group, stack or Auto Scaling group "+
-				"%q, and that is not the ID of an instance, a volume or a request.", cloud.Clip(given))
+			err = cloud.Faultf(cloud.NoSuchEntity, "There is no load balancer, target group, stack, Auto Scaling group or "+
+				"function %q, and that is not the ID of an instance, a volume or a request.", cloud.Clip(given))
 		case len(arns) > 1:
 			err = cloud.Faultf("InvalidParameterValue", "The name is ambiguous. Use one of: %s", strings.Join(arns, " "))
 		case len(stacks) == 1:
 			e.Stack, err = explainStack(ctx, rx, &stacks[0])
+		case len(functions) == 1:
+			e.Function, err = s.explainFunction(ctx, rx, &functions[0])
 		default:
 			e.Group, err = explainGroup(ctx, rx, &groups[0])
 		}

@@ -73,6 +73,9 @@ func findNode(ctx context.Context, rx store.Rx, name string) (cloud.Node, error)
 }
 
 func nameTag(ctx context.Context, rx store.Rx, i *cloud.Instance) (string, error) {
+	if g := newServiceGuest(i); g != nil {
+		return g.Name(), nil
+	}
 	tags, err := rx.Tags(ctx, i.AccountID, "i-", i.ID)
 	for _, t := range tags {
 		if t.Key == "Name" {
@@ -89,6 +92,8 @@ func drainEffect(i *cloud.Instance, volumes []cloud.Volume, how cloud.Drain, los
 	switch {
 	case i.Ending():
 		return Released, "it is terminating"
+	case i.Service != nil && !lost:
+		return Released, "it " + endsByItself
 	case running && how == cloud.DrainStopped && i.CheckStop() != nil:
 		return Stays, "it cannot be stopped"
 	case running && how == cloud.DrainStopped:

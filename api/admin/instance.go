@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/netip"
@@ -26,10 +27,13 @@ type Instance struct {
 	Why       string     `json:"why,omitempty"` // it is in its state, or what it waits for
 
 	MigratingTo string `json:"migrating_to,omitempty"` // a node
+
+	Service *ServiceGuest `json:"service,omitempty"` // absent for a tenant's own instance
 }
 
 func (n names) instance(i cloud.Instance) Instance {
-	out := Instance{i.ID, n.of(i.AccountID), i.Type, string(i.State), i.Since, i.Zone, i.Node, i.PrivateIP, "", i.Next()}
+	out := Instance{i.ID, n.of(i.AccountID), i.Type, string(i.State), i.Since, i.Zone, i.Node, i.PrivateIP, "", i.Next(),
+		newServiceGuest(&i)}
 	if why := i.Why(); why != nil {
 		out.Why = why.Message
 	} else if i.Impaired {
@@ -54,7 +58,7 @@ func (s *Server) listInstances(r *http.Request) (list []ListedInstance, err erro
 	}
 	filter := ec2.InstanceFilter{Account: account, Node: r.FormValue("node"), State: cloud.InstanceState(state)}
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		all, err := ec2.FilterInstances(ctx, rx, filter)
+		all, err := filterInstances(ctx, rx, filter)
 		if err != nil {
 			return err
 		}
@@ -64,10 +68,35 @@ func (s *Server) listInstances(r *http.Request) (list []ListedInstance, err erro
 	return list, err
 }
 
+// filterInstances counts an account's service guests among its instances.
+func filterInstances(ctx context.Context, rx store.Rx, f ec2.InstanceFilter) (all []cloud.Instance, _ error) {
+	accounts, err := withCompanion(ctx, rx, f.Account)
+	for _, f.Account = range accounts {
+		found, filterErr := ec2.FilterInstances(ctx, rx, f)
+		all, err = append(all, found...), cmp.Or(err, filterErr)
+	}
+	if len(accounts) > 1 {
+		slices.SortFunc(all, compareIDs)
+	}
+	return all, err
+}
+
+func compareIDs(a, b cloud.Instance) int { return cmp.Compare(a.ID, b.ID) }
+
+// tenantsWithInstances returns their sorted names.
+func tenantsWithInstances(ctx context.Context, rx store.Rx) ([]string, error) {
+	all, err := ec2.InstanceOwners(ctx, rx)
+	for n := range all {
+		all[n] = tenantName(all[n])
+	}
+	slices.Sort(all)
+	return slices.Compact(all), err
+}
+
 // instanceOwners answers GET /instance-owners with the names of the accounts that have instances.
 func (s *Server) instanceOwners(r *http.Request) (all []string, err error) {
 	err = s.DB.Read(r.Context(), func(rx store.Rx) error {
-		all, err = ec2.InstanceOwners(r.Context(), rx)
+		all, err = tenantsWithInstances(r.Context(), rx)
 		return err
 	})
 	return all, err
@@ -93,6 +122,9 @@ func (s *Server) stopInstance(r *http.Request) (Instance, error) {
 		if i.StopProtected && !force {
 			return protected(i)
 		}
+		if i.Service != nil {
+			return cloud.Faultf("UnsupportedOperation", "%s is a service guest, which can only be terminated.", i.ID)
+		}
 		return ec2.StopInstance(ctx, tx, i, force, byOperator("Stopped by the operator of this cloud"))
 	})
 }
@@ -105,7 +137,7 @@ func (s *Server) terminateInstance(r *http.Request) (Instance, error) {
 			return protected(i)
 		}
 		why := byOperator("Terminated by the operator of this cloud")
-		if force {
+		if force || i.Service != nil { // a service guest has no power button
 			return ec2.EndInstanceNow(ctx, tx, i, why)
 		}
 		return ec2.EndInstance(ctx, tx, i, why)
@@ -133,7 +165,7 @@ func (s *Server) changeInstance(
 		if err != nil {
 			return err
 		}
-		out = names{owner.ID: owner.Name}.instance(i)
+		out = names{owner.ID: tenantName(owner.Name)}.instance(i)
 		return tx.Audit(ctx)
 	})
 	return out, err

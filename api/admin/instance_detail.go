@@ -27,6 +27,14 @@ type ListedInstance struct {
 	Tags      map[string]string `json:"tags,omitempty"`
 }
 
+// Name returns its Name tag, or what a service guest does.
+func (i *ListedInstance) Name() string {
+	if i.Service != nil {
+		return i.Service.Name()
+	}
+	return i.Tags["Name"]
+}
+
 // An InstanceDetail is all that operators see of one instance. It leaves out the user data, which often has secrets.
 type InstanceDetail struct {
 	ListedInstance
@@ -57,8 +65,9 @@ func listed(ctx context.Context, rx store.Rx, instances ...cloud.Instance) ([]Li
 	impaired, err4 := impairedVolumesOf(ctx, rx, instances)
 	list := make([]ListedInstance, len(instances))
 	for at, i := range instances {
-		list[at] = ListedInstance{Instance: names.instance(i), AccountID: i.AccountID, CPUs: i.CPUs, MemoryMiB: i.MemoryMiB,
-			Impaired: i.Impaired, Addresses: addresses[i.ID], PublicIP: public[i.ID], Tags: map[string]string{}}
+		list[at] = ListedInstance{Instance: names.instance(i), AccountID: tenantOf(&i), CPUs: i.CPUs,
+			MemoryMiB: i.MemoryMiB, Impaired: i.Impaired, Addresses: addresses[i.ID], PublicIP: public[i.ID],
+			Tags: map[string]string{}}
 		for _, t := range tags[i.ID] {
 			list[at].Tags[t.Key] = t.Value
 		}
@@ -151,7 +160,9 @@ func (s *Server) getInstance(r *http.Request) (d InstanceDetail, err error) {
 		if d.Migration, err = lastMigration(ctx, rx, &i); err != nil {
 			return err
 		}
-		if d.MigrationObstacle, err = ec2.MigrationObstacle(ctx, rx, i); err != nil {
+		if i.Service != nil {
+			d.MigrationObstacle = isReplaced
+		} else if d.MigrationObstacle, err = ec2.MigrationObstacle(ctx, rx, i); err != nil {
 			return err
 		}
 		volumes, err := ec2.VolumesOfInstance(ctx, rx, i.ID)

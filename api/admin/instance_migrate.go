@@ -26,11 +26,17 @@ const (
 	MigrationFailed    = "failed"
 )
 
+// isReplaced is why a service guest is not migrated.
+const isReplaced = "it is a service guest, which is replaced instead"
+
 // migrateInstance answers POST /instances/{id}/migrate. Without the parameter to, the policy chooses the node.
 // GET /instances/{id} has the progress and the outcome.
 func (s *Server) migrateInstance(r *http.Request) (Instance, error) {
 	ctx, to := audited(r, "MigrateInstance"), r.FormValue("to")
 	return s.changeInstance(ctx, r.PathValue("id"), func(tx store.Tx, i *cloud.Instance) error {
+		if i.Service != nil {
+			return cloud.Faultf("OperationNotPermitted", "%s cannot be live-migrated: %s.", i.ID, isReplaced)
+		}
 		if to != "" {
 			if _, err := findNode(ctx, tx.Rx, to); err != nil {
 				return err

@@ -35,7 +35,7 @@ func (s *Server) instancePage(r *http.Request) (out InstancePage, err error) {
 	}
 	skip, limit := pageOf(r)
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		page, total, err := ec2.NewestInstances(ctx, rx, account, skip, limit)
+		page, total, err := newestInstances(ctx, rx, account, skip, limit)
 		if err != nil {
 			return err
 		}
@@ -44,6 +44,23 @@ func (s *Server) instancePage(r *http.Request) (out InstancePage, err error) {
 		return err
 	})
 	return out, err
+}
+
+// newestInstances counts an account's service guests among its instances.
+func newestInstances(
+	ctx context.Context, rx store.Rx, account string, skip, limit int,
+) (page []cloud.Instance, total int, err error) {
+	accounts, err := withCompanion(ctx, rx, account)
+	if err == nil && len(accounts) == 1 {
+		return ec2.NewestInstances(ctx, rx, account, skip, limit)
+	}
+	for _, id := range accounts {
+		found, n, pageErr := ec2.NewestInstances(ctx, rx, id, 0, skip+limit)
+		page, total, err = append(page, found...), total+n, errors.Join(err, pageErr)
+	}
+	slices.SortFunc(page, func(a, b cloud.Instance) int { return compareIDs(b, a) })
+	page = page[min(skip, len(page)):]
+	return page[:min(limit, len(page))], total, err
 }
 
 // An InstanceRow is a ListedInstance for a caller that follows the change feed.
@@ -76,11 +93,11 @@ func (s *Server) instanceRows(r *http.Request) (rows []InstanceRow, err error) {
 // instancesAmong returns those of an account that have some IDs. "" is any account, and nil is any ID.
 func instancesAmong(ctx context.Context, rx store.Rx, account string, ids []string) (all []cloud.Instance, _ error) {
 	if ids == nil {
-		return ec2.FilterInstances(ctx, rx, ec2.InstanceFilter{Account: account})
+		return filterInstances(ctx, rx, ec2.InstanceFilter{Account: account})
 	}
 	found, err := ec2.Instances.Among(ctx, rx, ids)
 	for _, id := range slices.Sorted(maps.Keys(found)) {
-		if account == "" || found[id].AccountID == account {
+		if account == "" || tenantOf(found[id]) == account {
 			all = append(all, *found[id])
 		}
 	}
@@ -115,7 +132,7 @@ func (i *ListedInstance) Condition() string {
 func (s *Server) instanceChoices(r *http.Request) (out InstanceChoices, err error) {
 	ctx := r.Context()
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
-		accounts, err1 := ec2.InstanceOwners(ctx, rx)
+		accounts, err1 := tenantsWithInstances(ctx, rx)
 		nodes, err2 := ec2.InstanceHosts(ctx, rx)
 		states, err3 := conditions(ctx, rx)
 		out = InstanceChoices{accounts, nodes, states}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -68,6 +69,7 @@ func (s *Server) setLimits(r *http.Request) (out []Limit, err error) {
 
 func limitsOf(ctx context.Context, rx store.Rx, a *cloud.Account) ([]Limit, error) {
 	used, err := rx.Used(ctx, a.ID)
+	guests, guestsErr := serviceGuests(ctx, rx, a.ID)
 	var out []Limit
 	for _, q := range rx.Quotas() {
 		l := Limit{Kind: q.Kind, Name: q.Name, Service: q.Service, Unit: q.Unit, Per: q.Per, Default: q.Default}
@@ -76,10 +78,12 @@ func limitsOf(ctx context.Context, rx store.Rx, a *cloud.Account) ([]Limit, erro
 		}
 		if q.Counted() {
 			l.Used = new(used[q.Kind])
+		} else if q.Kind == cloud.QuotaServiceVCPUs {
+			l.Used = new(serviceVCPUs(guests))
 		}
 		out = append(out, l)
 	}
-	return out, err
+	return out, cmp.Or(err, guestsErr)
 }
 
 // addTrafficUse adds what messages, metrics and logs are charged. Limits stay usable while their databases are not.

@@ -28,6 +28,8 @@ type Overview struct {
 	Troubles  []trouble.Trouble `json:"troubles"`
 	Storage   []Capacity        `json:"storage"` // as last measured
 
+	ServiceGuests map[string]int64 `json:"service_guests"` // by state, if not terminated; Instances leaves them out
+
 	fleet place.Fleet
 }
 
@@ -72,7 +74,7 @@ func (s *Server) overview(ctx context.Context) (Overview, error) {
 		if o.Instances, err = ec2.CountByState(ctx, rx); err != nil {
 			return err
 		}
-		return o.addWaiting(ctx, rx)
+		return cmp.Or(o.countServiceGuests(ctx, rx), o.addWaiting(ctx, rx))
 	})
 	for _, c := range o.fleet {
 		o.addNode(c)
@@ -101,11 +103,28 @@ func (o *Overview) addNode(c place.Candidate) {
 	}
 }
 
+// countServiceGuests takes them out of Instances.
+func (o *Overview) countServiceGuests(ctx context.Context, rx store.Rx) error {
+	guests, err := serviceGuests(ctx, rx, "")
+	o.ServiceGuests = map[string]int64{}
+	for _, i := range guests {
+		state := string(i.State)
+		if o.Instances[state]--; o.Instances[state] == 0 {
+			delete(o.Instances, state)
+		}
+		if i.State != cloud.Terminated {
+			o.ServiceGuests[state]++
+		}
+	}
+	return err
+}
+
 func (o *Overview) addWaiting(ctx context.Context, rx store.Rx) error {
 	moving, err := ec2.InstancesMoving(ctx, rx)
 	if err != nil {
 		return err
 	}
+	moving = slices.DeleteFunc(moving, isServiceGuest)
 	names, err := namesOf(ctx, rx, moving, ownerOf)
 	for _, i := range moving {
 		history, err := ec2.History(ctx, rx, i.ID)

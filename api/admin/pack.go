@@ -27,7 +27,7 @@ func (p *Pack) SizeBytes() int64 { return p.Image.SizeBytes + p.Kernel.SizeBytes
 
 func (s *Server) handlePacks(mux *http.ServeMux) {
 	mux.HandleFunc("POST "+PacksPath, importer("ImportPack", s.importPack))
-	mux.Handle("GET "+PacksPath, answer(s.listPacks))
+	mux.Handle("GET "+PacksPath, answer(func(r *http.Request) ([]Pack, error) { return s.sortedPacks(r.Context()) }))
 	mux.Handle("DELETE "+PacksPath+"/{name}", answer(s.removePack))
 }
 
@@ -61,10 +61,10 @@ func readPacks(ctx context.Context, rx store.Rx) (map[string]*Pack, error) {
 			}
 		}
 	}
-	guests, err := serviceGuests(ctx, rx)
+	guests, err := serviceGuests(ctx, rx, "")
 	for _, i := range guests {
 		for _, name := range packsOf(i.Service.Pack) {
-			if p := packs[name]; p != nil {
+			if p := packs[name]; p != nil && !i.Ending() {
 				p.Guests++
 			}
 		}
@@ -83,12 +83,14 @@ func packsOf(runtime string) []string {
 // Installed reports whether the cloud has the pack. Otherwise only functions name it.
 func (p *Pack) Installed() bool { return p.Image.Hash != "" }
 
-func (s *Server) listPacks(r *http.Request) (all []Pack, err error) {
+func (s *Server) sortedPacks(ctx context.Context) (all []Pack, err error) {
 	all = []Pack{}
-	err = s.DB.Read(r.Context(), func(rx store.Rx) error {
-		packs, err := readPacks(r.Context(), rx)
+	err = s.DB.Read(ctx, func(rx store.Rx) error {
+		packs, err := readPacks(ctx, rx)
 		for _, name := range slices.Sorted(maps.Keys(packs)) {
-			all = append(all, *packs[name])
+			if p := packs[name]; p.Installed() || !s.Simulated {
+				all = append(all, *p)
+			}
 		}
 		return err
 	})

@@ -10,18 +10,19 @@ import (
 
 // The checks of a self-test.
 const (
-	CheckBoot      = "boot"
-	CheckMetadata  = "metadata"
-	CheckDNS       = "dns"
-	CheckVolume    = "volume"
-	CheckPackets   = "packets"
-	CheckAddress   = "address"
-	CheckMigration = "migration"
+	CheckBoot         = "boot"
+	CheckMetadata     = "metadata"
+	CheckDNS          = "dns"
+	CheckVolume       = "volume"
+	CheckPackets      = "packets"
+	CheckAddress      = "address"
+	CheckServiceGuest = "service guest"
+	CheckMigration    = "migration"
 )
 
 // SelfTestChecks are those of each node, in order.
 var SelfTestChecks = []string{
-	CheckBoot, CheckMetadata, CheckDNS, CheckVolume, CheckPackets, CheckAddress, CheckMigration,
+	CheckBoot, CheckMetadata, CheckDNS, CheckVolume, CheckPackets, CheckAddress, CheckServiceGuest, CheckMigration,
 }
 
 // The outcomes of a check.

@@ -13,6 +13,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -163,7 +164,8 @@ func Blocker(ctx context.Context, rx store.Rx, account string) ([]store.Left, er
 	if !ok {
 		return nil, err
 	}
-	return []store.Left{{ID: companion.Name, State: companion.Standing(), Ending: true}}, nil
+	state := strings.TrimSuffix("ending: "+companion.Late, ": ")
+	return []store.Left{{ID: "a service guest", State: state, Ending: true}}, nil
 }
 
 // pause waits between attempts, and reports whether ctx is still alive.

@@ -24,13 +24,15 @@ func explainCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "explain",
 		Usage:     "show an instance's launch and placement, or why another resource waits or has failed",
-		ArgsUsage: "INSTANCE|VOLUME|REQUEST|BALANCER|TARGET-GROUP|STACK|GROUP",
+		ArgsUsage: "INSTANCE|VOLUME|REQUEST|BALANCER|TARGET-GROUP|STACK|GROUP|FUNCTION",
 		Description: "Given the ID of an API request, it shows why an admission policy or a lack of capacity\n" +
 			"refused it. eucad audit --failed lists refused requests with their IDs.\n\n" +
 			"Given the name or ARN of a load balancer or target group, it shows why targets are unhealthy.\n\n" +
 			"For a stack, it shows the first failure and the unfinished resources. For an Auto Scaling\n" +
 			"group, it shows the instances and the latest activities. If a load balancer or target group\n" +
-			"has the same name, write stack/NAME or group/NAME.",
+			"has the same name, write stack/NAME or group/NAME.\n\n" +
+			"For a Lambda function, it shows its guests, and what would keep another from starting. If\n" +
+			"anything else has the same name, write function/NAME.",
 		Flags:  []cli.Flag{jsonFlag()},
 		Action: explain,
 	}
@@ -68,6 +70,7 @@ func explain(ctx context.Context, c *cli.Command) error {
 	if e.Reason != "" {
 		fmt.Fprintln(out, harmless(e.Reason, ""))
 	}
+	printService(out, e.Service)
 	printRelations(ctx, c, &e)
 	printOwners(out, e.Group, e.Stack)
 	for _, s := range e.Starts {

@@ -23,6 +23,8 @@ func explainOwner(ctx context.Context, c *cli.Command, name string) error {
 		return printJSON(c, e)
 	case e.Stack != nil:
 		printStack(c.Writer, e.Stack, accountText(ctx, c, e.Stack.Account))
+	case e.Function != nil:
+		printFunction(c.Writer, e.Function, accountText(ctx, c, e.Function.Account))
 	default:
 		printGroup(c.Writer, e.Group, accountText(ctx, c, e.Group.Account))
 	}

@@ -16,9 +16,10 @@ import (
 
 func instancesCommand() *cli.Command {
 	return &cli.Command{
-		Name:        "instances",
-		Usage:       "list instances with their names, owners and nodes",
-		Description: "The table leaves out terminated instances, unless you pass --state terminated. --json has them.",
+		Name:  "instances",
+		Usage: "list instances with their names, owners and nodes",
+		Description: "The table leaves out terminated instances, unless you pass --state terminated. --json has them.\n" +
+			"Service guests are listed under their tenants, with the type service. Their names say what they run.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "all-accounts", Aliases: []string{"A"}, Usage: "list the instances of all accounts, not only " +
 				"admin's"},
@@ -42,7 +43,7 @@ func listInstances(ctx context.Context, c *cli.Command) error {
 		for _, i := range all {
 			if i.State != string(cloud.Terminated) || q.Get("state") != "" {
 				t.row(i.ID, i.Account, i.Type, i.Zone, i.Node, addressText(i.PrivateIP), i.State, ago(i.Since),
-					addressText(i.PublicIP), shortName(i.Tags["Name"]), i.Why)
+					addressText(i.PublicIP), shortName(i.Name()), i.Why)
 			}
 		}
 	})
@@ -84,7 +85,7 @@ func planTermination(ctx context.Context, c *cli.Command) (destruction, error) {
 		return destruction{}, err
 	}
 	i, err := fetch[admin.InstanceDetail](ctx, c, "/instances/"+url.PathEscape(id))
-	items := []string{strings.TrimSpace(fmt.Sprintf("%s of %s, %s %s", i.ID, i.Account, i.State, i.Tags["Name"]))}
+	items := []string{strings.TrimSpace(fmt.Sprintf("%s of %s, %s %s", i.ID, i.Account, i.State, i.Name()))}
 	for _, v := range i.Volumes {
 		if v.DeleteOnTermination {
 			items = append(items, fmt.Sprintf("%s, %d GiB of %s", v.ID, v.SizeGiB, v.Type))

@@ -26,9 +26,9 @@ const interruptedCleanupTime = 15 * time.Second
 func selfTestCommand() *cli.Command {
 	return &cli.Command{
 		Name: "selftest", ArgsUsage: "[NODE…]", Usage: "prove each node with a real guest (run on the front end)",
-		Description: "It checks boot, metadata, DNS, volumes, full-size packets, a public address and live migration.\n" +
-			"It needs no image and no internet, and is safe beside tenants. The exit status is 1 if a check fails,\n" +
-			"or if a named node, or every node, could not be tested.",
+		Description: "It checks boot, metadata, DNS, volumes, full-size packets, a public address, a service guest and\n" +
+			"live migration. It needs no image and no internet, and is safe beside tenants. The exit status is 1\n" +
+			"if a check fails, or if a named node, or every node, could not be tested.",
 		Flags: []cli.Flag{
 			&cli.DurationFlag{Name: "timeout", Value: 5 * time.Minute,
 				Usage: "`DURATION` that a boot or a migration may take, at least 1m; other checks get a tenth of it"},

@@ -113,6 +113,9 @@ func stateRows(t table, s admin.CloudStatus, all bool) {
 		t.row("Nodes", admin.Counts(s.Nodes))
 		t.row("Instances", admin.Counts(s.Instances))
 	}
+	if len(s.ServiceGuests) > 0 {
+		t.row("Service guests", admin.Counts(s.ServiceGuests))
+	}
 	switch b := s.Backup; {
 	case b == nil:
 	case b.Made.IsZero():

@@ -179,9 +179,10 @@ func (f *FrontEnd) buildAdmin(types *cloud.Types, policy place.Policy) {
 		SinglePoints: f.Hosts.SinglePoints, Drained: f.Rescuer.Wake, PreviewDrain: f.Rescuer.PreviewDrain,
 		Orphans: f.opt.Orphans, CloudOrphans: f.locator.Manager, Migrate: f.migrator.Migrate,
 		CountBuckets: func(account string) int { return len(objects.Store.Buckets(account)) },
-		ObjectLocks:  objects.Store, ObjectUse: objects.Store.UseOf,
+		ObjectLocks:  objects.Store, ObjectUse: objects.Store.UseOf, Simulated: f.opt.Simulated,
 	}
-	f.tester = selfcheck.New(selfcheck.Options{Admin: f.admin, API: f.api, Attach: f.Guests.Attach, Dir: cfg.Dir})
+	f.tester = selfcheck.New(selfcheck.Options{Admin: f.admin, API: f.api, Attach: f.Guests.Attach, Dir: cfg.Dir,
+		Guests: f.functions.guests})
 	f.admin.SelfTest, f.admin.DiagnoseAgent = f.tester.Run, f.agents.Diagnose
 }
 

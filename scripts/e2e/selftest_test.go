@@ -39,7 +39,7 @@ func TestSelfTest(t *testing.T) {
 	tier.Require(t, tier.Site)
 	l := newLab(t, threeNodes)
 	first, second, third := l.host("first"), l.host("second"), l.host("third")
-	const allPass = `( +ok \S+){7}$`
+	const allPass = `( +ok \S+){6} +skipped +ok \S+$` // a service guest needs a pack
 	l.selfTest(true, "^first"+allPass, "^second"+allPass, "^third"+allPass)
 	l.clean("first", "second", "third")
 
@@ -65,7 +65,7 @@ func TestSelfTest(t *testing.T) {
 func TestSelfTestOfZones(t *testing.T) {
 	tier.Require(t, tier.Site)
 	l := newLab(t, "zones")
-	l.selfTest(true, `(^n[12][ab]( +ok \S+){5} +warning +ok \S+\n){4}`, "guests can reach its public address")
+	l.selfTest(true, `(^n[12][ab]( +ok \S+){5} +warning +skipped +ok \S+\n){4}`, "guests can reach its public address")
 }
 
 func TestSelfTestOfOneHost(t *testing.T) {
@@ -83,7 +83,7 @@ func TestSelfTestOfOneHost(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	for _, c := range report.Nodes[0].Checks {
-		if (c.Status == "passed") == (c.Check == "packets" || c.Check == "migration") {
+		if (c.Status == "passed") == (c.Check == "packets" || c.Check == "service guest" || c.Check == "migration") {
 			t.Errorf("%s is %s", c.Check, c.Status)
 		}
 	}

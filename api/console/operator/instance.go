@@ -16,7 +16,7 @@ import (
 // instance returns the instance that the URL names, and a link to its page.
 func (p pages) instance(r *page.Request) (i admin.InstanceDetail, link ui.Value, err error) {
 	err = p.get(r, path("instances", r.PathValue("id")), &i)
-	return i, ui.Link(cmp.Or(i.Tags["Name"], i.ID), resource(i.ID, "").URL), err
+	return i, ui.Link(cmp.Or(i.Name(), i.ID), resource(i.ID, "").URL), err
 }
 
 func (p pages) instanceDetail(r *page.Request) (*ui.Page, error) {
@@ -50,12 +50,15 @@ func instanceActions(i *admin.InstanceDetail, url string) []ui.Action {
 	case cloud.Stopped, cloud.ShuttingDown:
 		return []ui.Action{migrate, output, terminate}
 	}
+	if i.Service != nil {
+		return []ui.Action{output, terminate}
+	}
 	return []ui.Action{migrate, output, {Label: "Stop", URL: url + "/stop"}, terminate}
 }
 
 func instanceDetails(r *page.Request, i *admin.InstanceDetail, l loads) (d ui.Details) {
 	id, kind := ui.Mono(i.ID), ui.Text(i.Type)
-	if i.AccountID == r.Session.Viewer.Account {
+	if i.AccountID == r.Session.Viewer.Account && i.Service == nil {
 		id = ui.Resource(i.ID)
 	}
 	if i.Spot {

@@ -51,7 +51,7 @@ func instanceTable(all []admin.ListedInstance, l loads, accounts *accountLinks) 
 }
 
 func instanceCells(i *admin.ListedInstance, l loads, accounts *accountLinks) []ui.Value {
-	name := resource(i.ID, i.Tags["Name"])
+	name := resource(i.ID, i.Name())
 	name.Keywords = strings.Join(keywords(i), "\n")
 	cpu, memory := l.ofInstance(i)
 	return []ui.Value{name, accounts.to(i.Account), ui.Text(i.Type), instanceState(i), cpu, memory,
@@ -174,8 +174,8 @@ func SearchSources(adminAPI http.Handler) []search.Source {
 func (p pages) searchInstances(r *page.Request, ids []string) (found []search.Resource, _ error) {
 	all, err := p.instanceRows(r, "", ids)
 	for _, i := range all {
-		if i.AccountID != r.Session.Viewer.Account { // the search has those from EC2
-			found = append(found, search.Resource{ID: i.ID, Name: i.Tags["Name"], URL: resource(i.ID, "").URL,
+		if i.AccountID != r.Session.Viewer.Account || i.Service != nil { // the search has the others from EC2
+			found = append(found, search.Resource{ID: i.ID, Name: i.Name(), URL: resource(i.ID, "").URL,
 				Account: i.Account, Uses: i.Interfaces,
 				Texts: append(keywords(&i.ListedInstance), i.Account, i.State, i.Type, i.Zone, i.Node)})
 		}

@@ -57,16 +57,19 @@ func (d *Deployment) uninstall(ctx context.Context, c admin.Cloud, j *job) error
 	switch {
 	case name == d.self || frontEnd(d.frontEnds, name).Name != "":
 		return problemf("stop eucad on it, and run eucad frontend remove "+name+" on another front end", "it is a front end")
-	case j.facts.number("guests") > 0:
-		return problemf("eucad node drain "+name+"; eucad orphan list on that host shows guests that the cloud has no "+
-			"record of",
-			"it has %s guests or disks", j.facts["guests"])
+	case j.facts.number("guests") > 0 && !d.hasOnlyServiceGuests(ctx, name):
+		return guestsProblem(j)
 	case h.Head && (h.Volumes > 0 || lastHead && slices.ContainsFunc(c.Hosts, inZone)):
 		return problemf("remove the zone's nodes and volumes first",
 			"it is the head of %s, which has nodes or volumes", h.Zone)
 	case d.DryRun:
 		j.step("would be removed")
 		return nil
+	}
+	if j.facts.number("guests") > 0 {
+		if err := d.evictServiceGuests(ctx, j); err != nil {
+			return err
+		}
 	}
 	j.step("removing")
 	if j.facts["ca"] != "" { // else it only has the name of a member
@@ -83,4 +86,29 @@ func (d *Deployment) uninstall(ctx context.Context, c admin.Cloud, j *job) error
 		return nil
 	}
 	return d.remember(name, "")
+}
+
+func guestsProblem(j *job) error {
+	return problemf("eucad node drain "+j.facts["name"]+"; eucad orphan list on that host shows guests that the cloud "+
+		"has no record of", "it has %s guests or disks", j.facts["guests"])
+}
+
+// hasOnlyServiceGuests reports whether the cloud has some on a node, and no other instance.
+func (d *Deployment) hasOnlyServiceGuests(ctx context.Context, node string) bool {
+	var all []admin.Instance
+	err := d.api.Call(ctx, "GET", "/nodes/"+url.PathEscape(node)+"/instances", &all)
+	return err == nil && len(all) > 0 && !slices.ContainsFunc(all, func(i admin.Instance) bool { return i.Service == nil })
+}
+
+// evictServiceGuests then looks at the host again, which may also have guests that the cloud does not know.
+func (d *Deployment) evictServiceGuests(ctx context.Context, j *job) error {
+	j.step("ending its service guests")
+	path := "/nodes/" + url.PathEscape(j.facts["name"]) + "/service-guests"
+	if err := d.api.Call(ctx, "DELETE", path, new(bool)); err != nil {
+		return err
+	}
+	if err := j.look(ctx); err != nil || j.facts.number("guests") == 0 {
+		return err
+	}
+	return guestsProblem(j)
 }

@@ -58,6 +58,7 @@ func (r *run) testNodes(ctx context.Context, account string) error {
 	r.check(ctx, admin.CheckVolume, r.volume)
 	r.checkPackets(ctx)
 	r.check(ctx, admin.CheckAddress, func(ctx context.Context, n *node) result { return r.address(ctx, n, pools) })
+	r.check(ctx, admin.CheckServiceGuest, r.serviceGuest)
 	r.check(ctx, admin.CheckMigration, r.migration)
 	r.diagnose(ctx)
 	// Otherwise the nodes would be blamed for the suspension or deletion of the account.

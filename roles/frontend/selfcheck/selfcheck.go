@@ -19,6 +19,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/api/service"
+	"eucad/api/serviceguest"
 	"eucad/roles/loop"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -33,6 +34,7 @@ type Options struct {
 	Admin  *admin.Server
 	API    *service.Handler
 	Attach func(ctx context.Context, i cloud.Instance, port string) (io.ReadWriteCloser, error)
+	Guests *serviceguest.Keeper
 	Dir    string // the state directory
 }
 
@@ -83,6 +85,7 @@ func (t *Tester) Run(
 
 var testAccounts = store.Accounts.Where("state = '' AND name LIKE '" + accountPrefix + "%'")
 
+// deleteAccounts skips their companions, which follow them.
 func (t *Tester) deleteAccounts(ctx context.Context) error {
 	var accounts []cloud.Account
 	err := t.db.Read(ctx, func(rx store.Rx) (err error) {
@@ -90,7 +93,7 @@ func (t *Tester) deleteAccounts(ctx context.Context) error {
 		return err
 	})
 	for _, a := range accounts {
-		if current := t.current.Load(); current == nil || *current != a.Name {
+		if current := t.current.Load(); a.Tenant == "" && (current == nil || *current != a.Name) {
 			err = errors.Join(err, t.db.Write(ctx, func(tx store.Tx) error { return deleteAccount(ctx, tx, a.ID) }))
 		}
 	}

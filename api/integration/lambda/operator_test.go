@@ -1,0 +1,147 @@
+package lambda
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"eucad/api/admin"
+	"eucad/api/lambda/lambdatest"
+	"eucad/api/lambda/wire"
+	"eucad/net/fabric"
+	"eucad/roles/command"
+	"eucad/roles/plan"
+	"eucad/roles/sim"
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/module/ec2"
+)
+
+// eucad runs a command line, and compares its output and error with patterns. One that starts with ! must not match.
+// No command may show a companion account. Only one test may call it, because command lines share their flags.
+func (s *site) eucad(line string, patterns ...string) {
+	s.t.Helper()
+	var out strings.Builder
+	args := append([]string{"eucad", "--dir", filepath.Dir(s.StoreFile())}, strings.Fields(line)...)
+	ctx, cancel := context.WithTimeout(admin.InProcess(s.t.Context(), s.FrontEnd().Admin()), time.Minute)
+	defer cancel()
+	if err := command.Run(ctx, args, &out, command.Program{SimulatorOnly: true}); err != nil {
+		fmt.Fprintln(&out, "error:", err)
+	}
+	for _, pattern := range append(patterns, `!\+services`) {
+		pattern, absent := strings.CutPrefix(pattern, "!")
+		if regexp.MustCompile("(?m)"+pattern).MatchString(out.String()) == absent {
+			s.t.Errorf("eucad %s: the match of %s is %v:\n%s", line, pattern, absent, &out)
+		}
+	}
+}
+
+// guestOf calls a function that returns its guest's ID, and returns that guest.
+func (s *site) guestOf(function string) (i cloud.Instance) {
+	s.t.Helper()
+	id := strings.Trim(string(s.send(&wire.InvokeInput{FunctionName: &function}).OK().Body), `"`)
+	time.Sleep(2 * time.Second) // until its function is stored, and the next spare runs
+	s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
+		i, _, err = ec2.Instances.Find(ctx, rx, id)
+		return err
+	}))
+	return i
+}
+
+// removeNode takes the steps of eucad node remove, which itself needs a cloud that hosts can join.
+func (s *site) removeNode(of cloud.Instance) {
+	s.t.Helper()
+	s.Must(admin.NewLocalClient(s.FrontEnd().Admin()).Call(s.t.Context(), "DELETE", "/nodes/"+of.Node+"/service-guests",
+		new(bool)))
+	s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
+		return ec2.Nodes.Delete(ctx, tx, cloud.Node{Name: of.Node})
+	}))
+	s.eucad("instances --account first --state terminated", "^"+of.ID)
+}
+
+func TestOperatorAndServiceGuests(t *testing.T) {
+	inSite(t, func(s *site) {
+		arn := s.create("resize")
+		s.eucad("explain resize", "has 0 running guests", "No node can take another guest")
+		for n := range 5 {
+			_, err := s.AddHosts(s.t.Context(), sim.HostOptions{Node: sim.Node(fmt.Sprint("n", n), "test-1a",
+				cloud.Capacity{CPUs: 4, MemoryMiB: 8192, DiskGiB: 100}, cloud.Overcommit{CPU: 1, Memory: 1, Disk: 1})})
+			s.Must(err)
+		}
+		var busy time.Duration
+		s.handlers.Set("resize", func(c lambdatest.Call) ([]byte, error) {
+			time.Sleep(busy)
+			return fmt.Appendf(nil, "%q", c.Guest), nil
+		})
+		s.eucad("explain "+arn, "A guest starts with its next call")
+		g := s.guestOf("resize")
+		testViews(s, g)
+
+		s.eucad("node drain --dry-run "+g.Node, g.ID+" +first .*service guest")
+		busy = 2 * time.Second
+		drained := make(chan struct{})
+		time.AfterFunc(time.Second/2, func() { // during the call, which must finish
+			defer close(drained)
+			s.eucad("node drain "+g.Node, "is empty")
+		})
+		if again := s.guestOf("resize"); again.ID != g.ID {
+			s.t.Errorf("the call ran in %s, want %s", again.ID, g.ID)
+		}
+		<-drained
+		s.eucad("explain resize", g.ID+` \(lambda/resize:\$LATEST\) is terminated.*\n.*its node is drained`)
+
+		s.removeNode(s.guestOf("resize"))
+
+		g = s.guestOf("resize")
+		s.Must(s.Host(g.Node).Kill())
+		time.Sleep(time.Minute)
+		s.eucad("status --all", "!"+g.ID)
+		var losses []admin.Loss
+		s.Must(admin.NewLocalClient(s.FrontEnd().Admin()).Call(s.t.Context(), "GET", "/nodes/"+g.Node+"/losses", &losses))
+		if len(losses) > 0 {
+			s.t.Errorf("losses = %v, want none", losses)
+		}
+		s.removeNode(g)
+
+		g = s.guestOf("resize")
+		if done, err := s.Host(g.Node).Agent().ShutDownGuests(s.t.Context()); err != nil || done.Clean != nil ||
+			done.Forced != nil {
+			s.t.Errorf("the host's shutdown = %+v, %v, want no tenant's guest", done, err)
+		}
+		s.eucad("account delete --now --yes first", "is gone")
+		s.eucad("instances --all-accounts", "!^i-")
+		s.eucad("usage", "!"+g.AccountID)
+	}, func(o *sim.Options) { o.Lossy = true })
+}
+
+// testViews looks at a cloud whose function resize has the guest g, and a spare.
+func testViews(s *site, g cloud.Instance) {
+	s.eucad("status", "^Instances +none", "^Service guests +2 running", "!"+g.ID)
+	s.eucad("instances --account first", "^"+g.ID+` +first +service .* lambda/resize:\$LATEST`, " lambda/spare ")
+	s.eucad("instances --account second", "!^i-")
+	s.eucad("explain "+g.ID, `of account first \(`+s.Root.Account, "service guest for arn:.*:resize:", "!Session Manager")
+	s.eucad("explain function/resize", "has 1 running guest$", g.ID+".* is running on node "+g.Node, `\(lambda/spare\)`)
+	s.eucad("instance migrate "+g.ID, "error: .*service guest")
+	s.eucad("account limit first service-vcpus=2", `^service-vcpus +2 +2 `)
+	s.eucad("explain resize", "2 vCPUs, which is the quota")
+	s.eucad("account limit first service-vcpus=8")
+
+	s.Must(s.FrontEnd().Books.TakeTraffic(s.t.Context(), g.Node, g.Zone, plan.Traffic{Life: "test", Number: 1,
+		Bytes: map[string]map[string]uint64{g.ID: {fabric.TrafficKinds[0]: 1 << 30}}}))
+	s.eucad("usage --account first --json", "traffic")
+	for _, line := range []string{"account list", "account domain list", "usage", "sla", "metrics", "events", "top",
+		"volume list", "instances --all-accounts --json"} {
+		s.eucad(line, "!^error", "!"+g.AccountID)
+	}
+
+	s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
+		return ec2.PutPack(ctx, tx, cloud.Pack{Name: "python3.13", Built: tx.Now(), Image: cloud.PackFile{Hash: "a"}})
+	}))
+	s.eucad("pack list", `^python3\.13 .* 1 +2$`)
+	s.eucad("pack remove --yes python3.13", "error: .*used by 1 function")
+	s.eucad("pack remove --yes --force python3.13", "^removed")
+}
