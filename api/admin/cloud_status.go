@@ -215,7 +215,8 @@ func (s *Server) cloudStatus(r *http.Request) (CloudStatus, error) {
 	if counted, err := counts(); err != nil {
 		c.Gaps = append(c.Gaps, Gap{"nodes, instances and work in progress", err.Error()})
 	} else {
-		c.Nodes, c.Instances, c.ServiceGuests, c.Work = counted.Nodes, counted.Instances, counted.ServiceGuests, counted.Work
+		c.Nodes, c.Instances, c.Work = counted.Nodes, counted.Instances, counted.Work
+		c.ServiceGuests = counted.ServiceGuests
 	}
 	c.Judge()
 	return c, nil

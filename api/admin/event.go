@@ -5,10 +5,12 @@ import (
 	"errors"
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
 	"eucad/store"
+	"eucad/store/module/ec2"
 )
 
 // A Change is something that happened to a row of the store.
@@ -36,7 +38,7 @@ type Changes struct {
 const Changed = "changed"
 
 // listEvents answers GET /events with what came after the revision in the parameter after, as far back as is kept.
-// With last=N it returns only the last N events.
+// With last=N it returns at most the last N events.
 func (s *Server) listEvents(r *http.Request) (out Changes, err error) {
 	ctx := r.Context()
 	account, err := s.accountID(r)
@@ -55,7 +57,12 @@ func (s *Server) listEvents(r *http.Request) (out Changes, err error) {
 	out.Rev = next
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
 		all, err1 := linesAt(ctx, rx, revs)
-		names, err2 := namesOf(ctx, rx, all, func(c *store.Change) string { return c.AccountID })
+		owner := func(c *store.Change) string { return c.AccountID }
+		tenants, tenantsErr := tenantsOf(ctx, rx, all, owner)
+		all = slices.DeleteFunc(all, func(c store.Change) bool { // of a companion, only its guests matter
+			return tenants[c.AccountID] != "" && c.Kind != ec2.KindInstance
+		})
+		names, err2 := namesOf(ctx, rx, all, owner)
 		named, err3 := resourceNames(ctx, rx, all)
 		resources := make([]owned, len(all))
 		for at, c := range all {
@@ -66,7 +73,7 @@ func (s *Server) listEvents(r *http.Request) (out Changes, err error) {
 			out.Changes = append(out.Changes, Change{c.At, names.of(c.AccountID), string(c.Kind), c.ID,
 				cmp.Or(c.Is, Changed), resourceType(c), cmp.Or(named[c.ID], nameInID(c), c.ID), tags[c.ID]})
 		}
-		return errors.Join(err1, err2, err3, err4)
+		return errors.Join(err1, tenantsErr, err2, err3, err4)
 	})
 	return out, err
 }

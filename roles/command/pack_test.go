@@ -43,7 +43,8 @@ func TestPacks(t *testing.T) {
 		files, _ := filepath.Glob(filepath.Join(c.dir, "images", "*.bin"))
 		return files
 	}
-	image, forBase := strings.Repeat("\x00", 1024)+"\xe2\xe1\xf5\xe0"+strings.Repeat("x", 9000), manifest("base", "x86_64")
+	image := strings.Repeat("\x00", 1024) + "\xe2\xe1\xf5\xe0" + strings.Repeat("x", 9000)
+	forBase := manifest("base", "x86_64")
 	base := packOf(first, forBase, "kernel", "a kernel", "initrd", "a ramdisk", "image", image)
 	for _, bad := range []struct{ content, want string }{
 		{"", "not a pack"},
@@ -78,11 +79,15 @@ func TestPacks(t *testing.T) {
 			t.Errorf("the file %s has %.20q, %v, want %.20q", hash, got, err, want)
 		}
 	}
-	c.prints("pack list", `^base 6\.1 \d+ days 9\.8 KiB 0 0`)
+	c.prints("pack list", `^base 6\.1 \d+ days 9\.81 KiB 0 0`)
 	if out := c.eucad("audit", "--action", "ImportPack", "--json"); !strings.Contains(out, packs[0].Image.Hash) {
 		t.Errorf("the audit trail lacks the hash of the pack:\n%s", out)
 	}
-	c.prints("doctor --cloud", `the pack base was built \d+ days ago`)
+	var found []admin.Finding
+	err := admin.NewClient(c.dir).Call(t.Context(), "GET", "/cloud/doctor", &found)
+	if !strings.Contains(fmt.Sprint(found), "the pack base was built") {
+		t.Errorf("the findings lack the old pack: %v, %v", found, err)
+	}
 	c.eucad("pack", "remove", "--yes", "base")
 	c.prints("pack remove --yes base", "not installed")
 }

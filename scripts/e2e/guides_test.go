@@ -28,6 +28,7 @@ func TestGuides(t *testing.T) {
 	needsRootAnd(t, "curl", "dig", "openssl")
 	r := newReader(t)
 	r.follow(t, quickStart, "")
+	r.ok(r.checkout+"/build/eucad", "pack", "import", packFile(t, "base"), packFile(t, "python3.13"))
 	r.ok(r.checkout+"/scripts/resolver", "add", "eucad.internal", "127.0.0.153")
 	prepared := doctest.Script(t, docs+"use/clients.md", "Run the examples") +
 		`first=$(eucad instances --state running | grep -om 1 'i-[0-9a-f]\{17\}')` + "\n"
@@ -100,12 +101,12 @@ func (r reader) follow(t *testing.T, page, prepare string) {
 }
 
 // resources lists the accounts, the first one's usage of each quota, and the files of the checkout. It leaves out what
-// a user cannot delete at once: on AWS too, keys wait for days, and metrics and histories expire.
+// a user cannot delete at once: on AWS too, keys wait for days, and metrics, histories and spare guests expire.
 func (r reader) resources() []string {
 	return strings.Split(r.ok("bash", "-eo", "pipefail", "-c", `cd "$0"
 		build/eucad account list | awk '{ print "account", $1 }'
 		build/eucad account limit admin |
-			awk '$1 !~ /^(kms-keys|kms-aliases|custom-metric.*|.*history.*|.*-bytes)$/ { print $1, $3 }'
+			awk '$1 !~ /^(kms-keys|kms-aliases|service-vcpus|custom-metric.*|.*history.*|.*-bytes)$/ { print $1, $3 }'
 		find . -path ./build -prune -o -print`, r.checkout), "\n")
 }
 

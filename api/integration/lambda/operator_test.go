@@ -11,7 +11,6 @@ import (
 
 	"eucad/api/admin"
 	"eucad/api/lambda/lambdatest"
-	"eucad/api/lambda/wire"
 	"eucad/net/fabric"
 	"eucad/roles/command"
 	"eucad/roles/plan"
@@ -40,10 +39,16 @@ func (s *site) eucad(line string, patterns ...string) {
 	}
 }
 
+func fetch[T any](s *site, adminPath string) (answer T) {
+	s.t.Helper()
+	s.Must(admin.NewLocalClient(s.FrontEnd().Admin()).Call(s.t.Context(), "GET", adminPath, &answer))
+	return answer
+}
+
 // guestOf calls a function that returns its guest's ID, and returns that guest.
 func (s *site) guestOf(function string) (i cloud.Instance) {
 	s.t.Helper()
-	id := strings.Trim(string(s.send(&wire.InvokeInput{FunctionName: &function}).OK().Body), `"`)
+	id := s.invoke(function, "{}").OK().Body
 	time.Sleep(2 * time.Second) // until its function is stored, and the next spare runs
 	s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) (err error) {
 		i, _, err = ec2.Instances.Find(ctx, rx, id)
@@ -55,8 +60,7 @@ func (s *site) guestOf(function string) (i cloud.Instance) {
 // removeNode takes the steps of eucad node remove, which itself needs a cloud that hosts can join.
 func (s *site) removeNode(of cloud.Instance) {
 	s.t.Helper()
-	s.Must(admin.NewLocalClient(s.FrontEnd().Admin()).Call(s.t.Context(), "DELETE", "/nodes/"+of.Node+"/service-guests",
-		new(bool)))
+	s.operator("DELETE", "/nodes/"+of.Node+"/service-guests", nil)
 	s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
 		return ec2.Nodes.Delete(ctx, tx, cloud.Node{Name: of.Node})
 	}))
@@ -65,19 +69,16 @@ func (s *site) removeNode(of cloud.Instance) {
 
 func TestOperatorAndServiceGuests(t *testing.T) {
 	inSite(t, func(s *site) {
-		arn := s.create("resize")
+		var busy time.Duration
+		s.run("resize", func(c lambdatest.Call) ([]byte, error) {
+			time.Sleep(busy)
+			return whereItRuns(c)
+		})
 		s.eucad("explain resize", "has 0 running guests", "No node can take another guest")
 		for n := range 5 {
-			_, err := s.AddHosts(s.t.Context(), sim.HostOptions{Node: sim.Node(fmt.Sprint("n", n), "test-1a",
-				cloud.Capacity{CPUs: 4, MemoryMiB: 8192, DiskGiB: 100}, cloud.Overcommit{CPU: 1, Memory: 1, Disk: 1})})
-			s.Must(err)
+			s.addNode(fmt.Sprint("n", n), 4)
 		}
-		var busy time.Duration
-		s.handlers.Set("resize", func(c lambdatest.Call) ([]byte, error) {
-			time.Sleep(busy)
-			return fmt.Appendf(nil, "%q", c.Guest), nil
-		})
-		s.eucad("explain "+arn, "A guest starts with its next call")
+		s.eucad("explain arn:aws:lambda:test-1:"+s.Root.Account+":function:resize", "A guest starts with its next call")
 		g := s.guestOf("resize")
 		testViews(s, g)
 
@@ -100,9 +101,7 @@ func TestOperatorAndServiceGuests(t *testing.T) {
 		s.Must(s.Host(g.Node).Kill())
 		time.Sleep(time.Minute)
 		s.eucad("status --all", "!"+g.ID)
-		var losses []admin.Loss
-		s.Must(admin.NewLocalClient(s.FrontEnd().Admin()).Call(s.t.Context(), "GET", "/nodes/"+g.Node+"/losses", &losses))
-		if len(losses) > 0 {
+		if losses := fetch[[]admin.Loss](s, "/nodes/"+g.Node+"/losses"); len(losses) > 0 {
 			s.t.Errorf("losses = %v, want none", losses)
 		}
 		s.removeNode(g)
@@ -123,6 +122,10 @@ func testViews(s *site, g cloud.Instance) {
 	s.eucad("status", "^Instances +none", "^Service guests +2 running", "!"+g.ID)
 	s.eucad("instances --account first", "^"+g.ID+` +first +service .* lambda/resize:\$LATEST`, " lambda/spare ")
 	s.eucad("instances --account second", "!^i-")
+	page := fetch[admin.InstancePage](s, "/instance-page?account=first&skip=1&limit=5")
+	if page.Total != 2 || len(page.Instances) != 1 || page.Instances[0].AccountID != s.Root.Account {
+		s.t.Errorf("the console's second page of the tenant's instances = %+v", page)
+	}
 	s.eucad("explain "+g.ID, `of account first \(`+s.Root.Account, "service guest for arn:.*:resize:", "!Session Manager")
 	s.eucad("explain function/resize", "has 1 running guest$", g.ID+".* is running on node "+g.Node, `\(lambda/spare\)`)
 	s.eucad("instance migrate "+g.ID, "error: .*service guest")

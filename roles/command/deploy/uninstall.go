@@ -97,7 +97,8 @@ func guestsProblem(j *job) error {
 func (d *Deployment) hasOnlyServiceGuests(ctx context.Context, node string) bool {
 	var all []admin.Instance
 	err := d.api.Call(ctx, "GET", "/nodes/"+url.PathEscape(node)+"/instances", &all)
-	return err == nil && len(all) > 0 && !slices.ContainsFunc(all, func(i admin.Instance) bool { return i.Service == nil })
+	isOwn := func(i admin.Instance) bool { return i.Service == nil }
+	return err == nil && len(all) > 0 && !slices.ContainsFunc(all, isOwn)
 }
 
 // evictServiceGuests then looks at the host again, which may also have guests that the cloud does not know.
