@@ -1,13 +1,17 @@
 package consoletest
 
 import (
+	"bytes"
 	"cmp"
+	"mime/multipart"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 
 	"golang.org/x/net/html"
+
+	"eucad/api/console/page"
 )
 
 func set(n *html.Node, name, value string, present bool) {
@@ -101,6 +105,9 @@ func (p *Page) Press(label string) *Page {
 			values.Add(name, attr(button, "value"))
 		}
 		action := cmp.Or(attr(button, "formaction"), attr(form, "action"))
+		if attr(form, "enctype") == "multipart/form-data" {
+			return p.postParts(action, values)
+		}
 		if cmp.Or(attr(button, "formmethod"), attr(form, "method")) == "post" {
 			return p.browser.Post(action, values, "Referer", Origin+p.URL)
 		}
@@ -109,6 +116,33 @@ func (p *Page) Press(label string) *Page {
 	}
 	p.fatalf("there is no usable button %q", label)
 	return nil
+}
+
+// Attach chooses a file in the field with a label.
+func (p *Page) Attach(label string, content []byte) *Page {
+	p.t.Helper()
+	p.fileField, p.file = attr(p.field(label), "name"), content
+	return p
+}
+
+// postParts sends the file first, and line ends as browsers do.
+func (p *Page) postParts(action string, values url.Values) *Page {
+	p.t.Helper()
+	var body bytes.Buffer // which cannot fail
+	w := multipart.NewWriter(&body)
+	if p.fileField != "" {
+		file, _ := w.CreateFormFile(p.fileField, "file")
+		file.Write(p.file)
+		values.Del(p.fileField)
+	}
+	for name, all := range values {
+		for _, value := range all {
+			w.WriteField(name, strings.ReplaceAll(page.AsParsed(value), "\n", "\r\n"))
+		}
+	}
+	w.Close()
+	answer := p.browser.Send(http.MethodPost, action, &body, "Content-Type", w.FormDataContentType())
+	return p.browser.arrive(action, answer)
 }
 
 // Changed returns a dynamic form as it is after its fields have been changed.

@@ -18,6 +18,9 @@ type Page struct {
 	t       testing.TB
 	browser *Browser
 	root    *html.Node
+
+	fileField string // see Attach
+	file      []byte
 }
 
 func newPage(b *Browser, url string, w *httptest.ResponseRecorder) *Page {

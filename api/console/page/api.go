@@ -18,6 +18,7 @@ import (
 	events "eucad/api/events/wire"
 	iam "eucad/api/iam/wire"
 	kms "eucad/api/kms/wire"
+	lambda "eucad/api/lambda/wire"
 	logs "eucad/api/logs/wire"
 	"eucad/api/protocol"
 	quotas "eucad/api/quotas/wire"
@@ -47,6 +48,7 @@ var models = map[string]*protocol.Model{
 	"eucad/api/events/wire":         events.Model,
 	"eucad/api/iam/wire":            iam.Model,
 	"eucad/api/kms/wire":            kms.Model,
+	"eucad/api/lambda/wire":         lambda.Model,
 	"eucad/api/logs/wire":           logs.Model,
 	"eucad/api/quotas/wire":         quotas.Model,
 	"eucad/api/rbin/wire":           rbin.Model,

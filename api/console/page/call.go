@@ -5,8 +5,10 @@ import (
 	"net/http"
 	"reflect"
 
+	lambda "eucad/api/lambda/wire"
 	"eucad/api/protocol"
 	"eucad/api/query"
+	"eucad/api/service"
 )
 
 // Call runs the action whose input is in, such as a *wire.DescribeVolumesInput, as the session's user. The output is
@@ -29,9 +31,13 @@ func (r *Request) call(in, out any) error {
 		return fmt.Errorf("no API of the console takes a %T", in)
 	}
 	answer, err := r.request(m, action, in)
-	switch {
+	switch invoked, isInvoke := out.(*lambda.InvokeOutput); {
 	case err != nil || out == nil:
 		return err
+	case isInvoke: // its body is the function's own
+		invoked.Payload, invoked.LogResult = answer.body.Bytes(), service.Optional(answer.header.Get("X-Amz-Log-Result"))
+		invoked.FunctionError = service.Optional(answer.header.Get("X-Amz-Function-Error"))
+		return nil
 	case answer.output == nil:
 		return protocol.DecodeJSON(answer.body.Bytes(), out)
 	}

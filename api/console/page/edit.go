@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"eucad/api/console/ui"
+	"eucad/api/service"
 	"eucad/store/cloud"
 )
 
@@ -33,6 +34,7 @@ func (r *Request) submit(build Builder, submit Submitter) (Outcome, error) {
 	if err := r.merge(before); err != nil {
 		return Outcome{}, err
 	}
+	r.revision = before.Revision
 	outcome, err := r.run(submit)
 	if err == nil {
 		return outcome, nil
@@ -43,6 +45,10 @@ func (r *Request) submit(build Builder, submit Submitter) (Outcome, error) {
 	}
 	return Outcome{}, withKept(err, "These changes were saved before the error:", r.noteSaved(before, after))
 }
+
+// Revision returns the ui.Form.Revision of the values that the posted ones have been merged with, or nil. As the
+// condition of a write, it also keeps API clients from writing between the merge and the save.
+func (r *Request) Revision() *string { return service.Optional(r.revision) }
 
 // lockEdits lets one form of an account at a time read the current values and save its own.
 func (r *Request) lockEdits() (unlock func()) {

@@ -55,6 +55,9 @@ func (o Router) Form(path string, build Builder, submit Submitter) {
 			return failure
 		}
 		r.fill(p.Form)
+		if p.Form != nil {
+			p.Form.WithFile = o.maxFile > 0
+		}
 		if failure == nil {
 			return r.Render(http.StatusOK, p)
 		}
@@ -64,7 +67,9 @@ func (o Router) Form(path string, build Builder, submit Submitter) {
 	}
 	o.Handle("GET "+path, func(_ http.ResponseWriter, r *Request) error { return show(r, nil) })
 	o.Handle("POST "+path, func(_ http.ResponseWriter, r *Request) error {
-		if err := r.parseForm(); err != nil {
+		done, err := r.parsePosted(o.maxFile)
+		defer done()
+		if err != nil {
 			return err
 		}
 		if r.partial() { // a field of a Dynamic form has changed
@@ -167,6 +172,8 @@ func (r *Request) fill(f *ui.Form) {
 		values, posted := r.PostForm[field.Name]
 		switch {
 		case r.Method != http.MethodPost, field.Type == ui.Password, field.Type == ui.Hidden:
+		case field.Type == ui.File && r.PostForm.Get(field.Name) != "": // no page can choose a file for its user
+			field.Help = "Choose the file again. " + field.Help
 		case field.Type == ui.Select && !field.Offers(r.PostForm.Get(field.Name)): // another field has changed its options
 		case field.Type == ui.Checkboxes:
 			field.Value, field.Values = "", append([]string{}, values...)

@@ -52,6 +52,7 @@ type Mux struct {
 	routes   http.ServeMux
 	messages messages
 	updates  updates
+	uploads  uploads
 	editors  sync.Map // account → *sync.Mutex; see Request.submit
 }
 
@@ -71,6 +72,8 @@ type Request struct {
 	clockBound *bool     // see readsClock
 
 	submission *submission // nil unless a Submitter is running
+	revision   string      // see Revision
+	file       postedFile  // see File
 }
 
 // A Builder returns the page for a request. It changes nothing.
@@ -83,6 +86,7 @@ type Handler func(http.ResponseWriter, *Request) error
 type Router struct {
 	mux              *Mux
 	public, operator bool
+	maxFile          int64 // see WithFile
 }
 
 // Public returns the Router for pages that need no session.

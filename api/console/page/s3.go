@@ -51,9 +51,24 @@ func (r *Request) S3To(call S3Request, start func(status int, header http.Header
 		hr.Body, hr.ContentLength = io.NopCloser(&sizedReader{call.Body, call.Size}), call.Size
 		hr.Header.Set("Content-Length", strconv.FormatInt(call.Size, 10))
 	}
+	return r.stream("s3", hr, start)
+}
+
+// Download is S3To for a link to one of a service's own files, such as a function's code.
+func (r *Request) Download(service, link string, start func(status int, header http.Header) io.Writer) error {
+	u, err := url.Parse(link)
+	if err != nil {
+		return err
+	}
+	_, err = r.stream(service, &http.Request{Method: http.MethodGet, URL: &url.URL{Path: u.Path, RawQuery: u.RawQuery},
+		Header: http.Header{}, Body: http.NoBody}, start)
+	return err
+}
+
+func (r *Request) stream(service string, hr *http.Request, start func(int, http.Header) io.Writer) (int, error) {
 	w := &s3Writer{recorder: newRecorder(), start: start}
-	r.send(w, "s3", "UNSIGNED-PAYLOAD", hr)
-	w.WriteHeader(http.StatusOK) // if S3 has written nothing
+	r.send(w, service, "UNSIGNED-PAYLOAD", hr)
+	w.WriteHeader(http.StatusOK) // if the service has written nothing
 	return w.status, r.noteError(w.err())
 }
 

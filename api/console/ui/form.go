@@ -19,13 +19,15 @@ type Form struct {
 	// Dynamic forms are rendered again whenever a field changes, so that other parts can depend on it.
 	Dynamic bool
 
-	Edit bool // see Edits
+	Edit     bool   // see Edits
+	Revision string // of the resource that it Edits, if the API has conditional writes; see page.Request.Revision
 
 	// Set by package page:
 	Error    *Notice
 	Kept     *Notice // what a failed submission has changed all the same
 	Disabled string
 	Token    string
+	WithFile bool   // it is posted with the content of its File field
 	Shown    string // digests of the values that the fields had when the form was first shown
 }
 
@@ -76,7 +78,7 @@ const (
 	Integer    FieldType = "number"
 	Password   FieldType = "password" // never sent back to the browser
 	DateTime   FieldType = "datetime-local"
-	File       FieldType = "file" // a script must send it
+	File       FieldType = "file" // see page.Router.WithFile; otherwise a script must send it
 	Hidden     FieldType = "hidden"
 	TextArea   FieldType = "textarea"
 	Select     FieldType = "select"
