@@ -15,6 +15,7 @@ import (
 
 	"eucad/api/console/balancer"
 	"eucad/api/console/cache"
+	"eucad/api/console/function"
 	"eucad/api/console/image"
 	"eucad/api/console/instance"
 	"eucad/api/console/login"
@@ -42,6 +43,7 @@ type Options struct {
 
 	Instances instance.Sources
 	Balancers balancer.Sources
+	Runtimes  function.Runtimes
 	Imports   *image.Imports
 	Restores  restore.Source
 	Host      page.HostNetwork

@@ -12,6 +12,7 @@ import (
 	"eucad/api/console/dashboard"
 	"eucad/api/console/dns"
 	"eucad/api/console/event"
+	"eucad/api/console/function"
 	"eucad/api/console/history"
 	"eucad/api/console/home"
 	"eucad/api/console/iam"
@@ -61,6 +62,7 @@ func register(m *page.Mux, o Options) {
 	launchtemplate.Register(tenant)
 	scaling.Register(tenant, scaling.Sources{Balancers: o.Balancers})
 	webservice.Register(tenant, scaling.Sources{Balancers: o.Balancers})
+	function.Register(tenant, o.Runtimes)
 	spot.Register(tenant)
 	stack.Register(tenant)
 	tag.Register(tenant)

@@ -191,6 +191,6 @@ func (f *FrontEnd) buildWebConsole() {
 	f.web = web.New(web.Options{DB: f.db, Config: f.cfg, CABundle: f.Sockets.CABundle, API: f.api, Admin: f.admin,
 		Gate: f.gate, Series: f.Series, AccessLogs: f.AccessLogs, Restores: f.restores, Objects: f.objects.Store,
 		Connect: f.streams, Agents: f.agents, SSHAddress: address, SSHHostKey: hostKey,
-		Shared: f.opt.Group != nil, Simulated: f.opt.Clock != nil,
+		Shared: f.opt.Group != nil, Simulated: f.opt.Clock != nil, Guests: f.functions.guests,
 		Alias: f.opt.Development.Alias, AliasOf: f.opt.Development.AliasOf})
 }

@@ -40,7 +40,7 @@ func TestEveryPage(t *testing.T) {
 		"auto-scaling-groups-refresh+name", "alarms-detail+name", "dashboards-edit+name",
 		"spot-requests-_", "reservations-_", "usage", "operator-nodes-_-drain", "operator-audit-_+time",
 		"users-_", "users-_-delete", "roles-_", "groups-_", "kms-keys-_", "kms-keys-_-grants-revoke+grant",
-		"hosted-zones-_-records-edit+name+set+type", "health-checks-_-edit",
+		"hosted-zones-_-records-edit+name+set+type", "health-checks-_-edit", "functions-upload+name",
 		"secrets-policy+name", "operator-instances-_-migrate", "operator-instances-_-output",
 		"instances-_-role", "instances-_-rollback", "instances-launch+like", "buckets-_-empty",
 		"stacks-update+name", "stacks-execute+name", "stacks-drift+name", "web-services-release+name"} {
@@ -62,7 +62,7 @@ const links = `[...document.querySelectorAll("a[href^='/']:not([download])")].ma
 func (s *site) crawl(seen map[string]bool, prefix string, queue ...string) {
 	for ; len(queue) > 0; queue = queue[1:] {
 		kind := kindOf(queue[0])
-		if seen[kind] || !strings.HasPrefix(queue[0], prefix) || kind == download {
+		if seen[kind] || !strings.HasPrefix(queue[0], prefix) || slices.Contains(downloads, kind) {
 			continue
 		}
 		seen[kind] = true
@@ -77,8 +77,8 @@ func (s *site) crawl(seen map[string]bool, prefix string, queue ...string) {
 	}
 }
 
-// download is the kind of the links to objects, which are not pages.
-const download = "buckets-_-content+key"
+// downloads are the kinds of links that lead to files, and not to pages.
+var downloads = []string{"buckets-_-content+key", "functions-download+name"}
 
 var routeWord = regexp.MustCompile(`^[_~]?[a-z-]+$`)
 
@@ -183,6 +183,7 @@ func (s *site) fill() {
 		`{"Rule": "ec2", "Targets": [{"Id": "1", "Arn": "arn:aws:sqs:test-1:`+c.Account+`:events"}]}`).OK()
 	fillDNS(c)
 	fillLogs(c)
+	s.fillFunctions()
 	s.fillSiteNetworks(vpc)
 	s.fillStack()
 

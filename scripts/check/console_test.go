@@ -35,6 +35,7 @@ var creations = map[string][][3]string{
 		{"CreateHostedZone", "UpdateHostedZoneComment", "DeleteHostedZone"}},
 	"event": {{"CreateEventBus", "UpdateEventBus", "DeleteEventBus"}, {"PutRule", "PutRule", "DeleteRule"},
 		{"PutTargets", "PutTargets", "RemoveTargets"}},
+	"function": {{"CreateFunction", "UpdateFunctionConfiguration", "DeleteFunction"}},
 	"iam": {{"CreateUser", "Update*", "Delete*"}, {"CreateGroup", "Update*", "Delete*"},
 		{"CreateRole", "UpdateRole", "Delete*"}, {"CreatePolicy", "CreatePolicyVersion", "DeletePolicy"},
 		{"CreatePolicyVersion", immutable, "DeletePolicyVersion"}, {"CreateAccessKey", "UpdateAccessKey", "DeleteAccessKey"},

@@ -85,6 +85,8 @@ func serviceOf(l admin.Limit) string {
 	switch {
 	case strings.HasPrefix(l.Kind, "iam-"):
 		return "IAM"
+	case strings.HasPrefix(l.Kind, "lambda-"):
+		return "Compute"
 	case l.Kind == cloud.QuotaObjects, l.Kind == cloud.QuotaSnapshotGiB:
 		return "Storage"
 	}

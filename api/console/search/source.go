@@ -49,6 +49,7 @@ func sources() []Source {
 		ec2("Reservation", wire.DescribeCapacityReservationsInput{}, "CapacityReservationId", "", "capacity_reservation",
 			""),
 		hosts(),
+		of("Function", "lambda:ListFunctions", functions, "lambda:function", "lambda_function"),
 		ec2("Volume", wire.DescribeVolumesInput{}, "VolumeId", "", "volume", "volume-id"),
 		ec2("Snapshot", wire.DescribeSnapshotsInput{}, "SnapshotId", "", "snapshot", "snapshot-id"),
 		{Type: "Bucket", permission: "s3:ListAllMyBuckets", List: buckets, tagType: "s3:bucket",

@@ -9,6 +9,7 @@ import (
 	"eucad/api/console/balancer"
 	"eucad/api/console/dashboard"
 	"eucad/api/console/dns"
+	"eucad/api/console/function"
 	"eucad/api/console/iam/entity"
 	"eucad/api/console/kms"
 	"eucad/api/console/loggroup"
@@ -64,6 +65,8 @@ func physical(r *page.Request, resourceType, physicalID *string) ui.Value {
 		return entity.User.Named(id).Link()
 	case "KMS::Key":
 		return kms.Link(id)
+	case "Lambda::Function":
+		return function.Link(id)
 	case "Logs::LogGroup":
 		return loggroup.Link(id)
 	case "Rbin::Rule":

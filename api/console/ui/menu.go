@@ -29,6 +29,7 @@ var tenantMenus = []Menu{
 			"ec2:DescribeLaunchTemplates"},
 		{"Auto Scaling", "/auto-scaling-groups", "docs/use/auto-scaling.md", "autoscaling:DescribeAutoScalingGroups"},
 		{"Web services", "/web-services", "docs/use/console.md#run-a-web-service", "cloudformation:DescribeStacks"},
+		{"Functions", "/functions", "docs/use/functions.md", "lambda:ListFunctions"},
 		{"Stacks", "/stacks", "docs/use/cloudformation.md", "cloudformation:DescribeStacks"},
 		{"Commands", "/commands", "docs/use/systems-manager.md", "ssm:ListCommands"},
 	}},

@@ -11,6 +11,7 @@ import (
 	"eucad/api/console/balancer"
 	"eucad/api/console/image"
 	"eucad/api/console/instance"
+	"eucad/api/lambda"
 	"eucad/roles/command/catalog"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -123,6 +124,14 @@ func (w *Console) examineBalancer(ctx context.Context, arn string) (report elb.R
 		return err
 	})
 	return report, err
+}
+
+func (w *Console) functionRuntimes(ctx context.Context) (all []string, err error) {
+	err = w.DB.Read(ctx, func(rx store.Rx) (err error) {
+		all, err = lambda.InstalledRuntimes(ctx, rx, w.Guests)
+		return err
+	})
+	return all, err
 }
 
 // imageImports returns what pulls and uploads images for the web console. It offers only the built-in catalog,

@@ -16,6 +16,7 @@ import (
 	websession "eucad/api/console/session"
 	"eucad/api/console/stream"
 	"eucad/api/service"
+	"eucad/api/serviceguest"
 	"eucad/api/ssm/managed"
 	"eucad/roles/config"
 	"eucad/roles/frontend/accesslog"
@@ -40,6 +41,7 @@ type Options struct {
 	Series     *series.Store
 	AccessLogs *accesslog.Writer
 	Restores   *recovery.Tenants
+	Guests     *serviceguest.Keeper
 
 	Connect    *connect.Server
 	Agents     *managed.Server
@@ -94,6 +96,7 @@ func New(o Options) *Console {
 
 		Instances: w.instanceSources(),
 		Balancers: w.balancerSources(),
+		Runtimes:  w.functionRuntimes,
 		Imports:   w.imports,
 		Restores:  w.Restores,
 		Host:      w.hostNetwork(),
