@@ -87,7 +87,7 @@ func groupChoice(r *page.Request, f ui.Field, protocol string, usable func(*wire
 	return lookup.Choice(r, f, func(r *page.Request) (options []ui.Option, _ error) {
 		all, err := AllGroups(r)
 		for _, g := range all {
-			if usable(&g) && isHTTP(*g.Protocol) == isHTTP(protocol) {
+			if usable(&g) && takesHTTP(&g) == isHTTP(protocol) {
 				options = append(options, ui.Option{Value: *g.TargetGroupArn, Label: *g.TargetGroupName})
 			}
 		}

@@ -2,6 +2,7 @@ package balancer
 
 import (
 	"cmp"
+	"strconv"
 
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -36,6 +37,10 @@ func saveCheck(r *page.Request, form page.Builder, input func([]ui.Field) any) (
 
 // groupCheckFields returns the fields that a check with a protocol has, filled in from g.
 func groupCheckFields(g *wire.TargetGroup, protocol string) []ui.Field {
+	if ofFunction(g) {
+		return []ui.Field{{Name: "HealthCheckEnabled", Label: "Enabled", Type: ui.Select,
+			Value: strconv.FormatBool(query.Val(g.HealthCheckEnabled)), Options: ui.Options("true", "false")}}
+	}
 	fields := []ui.Field{
 		{Name: "HealthCheckProtocol", Label: "Protocol", Type: ui.Select, Value: protocol,
 			Options: ui.Options("HTTP", "HTTPS")},
@@ -66,7 +71,7 @@ func groupCheckForm(r *page.Request) (*ui.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	protocol := cmp.Or(r.PostFormValue("HealthCheckProtocol"), *g.HealthCheckProtocol)
+	protocol := cmp.Or(r.PostFormValue("HealthCheckProtocol"), query.Val(g.HealthCheckProtocol))
 	return checkForm(r, groupCheckFields(g, protocol), "ModifyTargetGroup"), nil
 }
 

@@ -72,7 +72,9 @@ func firstListenerFields(r *page.Request, kind balancer.Kind, vpc string) []ui.F
 	}
 	group := groupChoice(r, ui.Field{Name: "TargetGroup", Label: "Target group", Causes: []string{"target group"},
 		Options: []ui.Option{{Label: "A new one with the same name"}}}, chosen,
-		func(g *wire.TargetGroup) bool { return len(g.LoadBalancerArns) == 0 && *g.VpcId == vpc })
+		func(g *wire.TargetGroup) bool {
+			return len(g.LoadBalancerArns) == 0 && (ofFunction(g) || *g.VpcId == vpc)
+		})
 	fields := slices.Concat([]ui.Field{protocol}, portFields(r, chosen, &wire.Listener{}), []ui.Field{group})
 	if lookup.Entered(r, group) != "" {
 		return fields

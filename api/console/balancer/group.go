@@ -2,7 +2,9 @@ package balancer
 
 import (
 	"cmp"
+	"strings"
 
+	"eucad/api/console/function"
 	"eucad/api/console/lookup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
@@ -23,6 +25,26 @@ func AllGroups(r *page.Request) ([]wire.TargetGroup, error) {
 		List: func([]string) ([]wire.TargetGroup, error) { return readGroups(r) }})
 }
 
+// ofFunction reports whether a group's target is a function. Such a group has no protocol, port or VPC.
+func ofFunction(g *wire.TargetGroup) bool { return *g.TargetType == "lambda" }
+
+func takesHTTP(g *wire.TargetGroup) bool { return ofFunction(g) || isHTTP(*g.Protocol) }
+
+func portOf(port *int64) ui.Value {
+	if port == nil {
+		return ui.Value{}
+	}
+	return ui.Number(*port)
+}
+
+// targetLink leads to an instance or a function. names are those of instances.
+func targetLink(id string, names map[string]string) ui.Value {
+	if strings.HasPrefix(id, "arn:") {
+		return function.Link(id)
+	}
+	return ui.Named(id, names[id])
+}
+
 func (s Sources) groupList(r *page.Request) (*ui.Page, error) {
 	all, err := AllGroups(r)
 	if err != nil {
@@ -34,7 +56,7 @@ func (s Sources) groupList(r *page.Request) (*ui.Page, error) {
 		Empty: ui.Empty{Text: "No target groups yet. A load balancer forwards to the instances or addresses in one.",
 			Actions: []ui.Action{create}}}
 	for _, g := range all {
-		t.Add(*g.TargetGroupArn, Link(*g.TargetGroupArn), ui.Value{}, text(g.Protocol), ui.Number(*g.Port),
+		t.Add(*g.TargetGroupArn, Link(*g.TargetGroupArn), ui.Value{}, text(g.Protocol), portOf(g.Port),
 			text(g.TargetType), each(g.LoadBalancerArns, Link))
 	}
 	return &ui.Page{Title: "Target groups", Live: true, Body: []ui.Component{s.withHealth(r, t, "Protocol")},
@@ -48,16 +70,18 @@ func (s Sources) groupDetail(r *page.Request) (*ui.Page, error) {
 	}
 	arn := *g.TargetGroupArn
 	var d ui.Details
-	d.Add("Protocol and port", ui.Value{Text: endpoint(g.Protocol, g.Port).Text, Note: query.Val(g.ProtocolVersion)})
+	if !ofFunction(g) {
+		d.Add("Protocol and port", ui.Value{Text: endpoint(g.Protocol, g.Port).Text, Note: query.Val(g.ProtocolVersion)})
+	}
 	d.Add("Target type", ui.Value{Text: *g.TargetType, Note: query.Val(g.IpAddressType)})
 	d.Add("Load balancer", each(g.LoadBalancerArns, Link))
-	d.Add("VPC", ui.Resource(*g.VpcId))
+	d.Add("VPC", ui.Resource(query.Val(g.VpcId)))
 	d.Add("ARN", ui.Mono(arn))
 	p := &ui.Page{Title: *g.TargetGroupName, Parent: groups, Live: true,
 		Actions: []ui.Action{button(r, "Delete", "/target-groups/delete", "DeleteTargetGroup").As(ui.Danger)}}
 	s.judge(r, p, arn)
 	p.Body = append(p.Body, ui.Box("Details", d), s.targetSection(r, arn), charts(r, cmp.Or(g.LoadBalancerArns...), arn),
-		checkSection(r, groupCheckFields(g, *g.HealthCheckProtocol), groups, "ModifyTargetGroup"),
+		checkSection(r, groupCheckFields(g, query.Val(g.HealthCheckProtocol)), groups, "ModifyTargetGroup"),
 		attributeSection(r), tagSection(r, groups, arn))
 	return p, nil
 }

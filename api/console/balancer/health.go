@@ -1,7 +1,6 @@
 package balancer
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -28,11 +27,11 @@ func (s Sources) targetSection(r *page.Request, arn string) ui.Section {
 		func(d *wire.TargetHealthDescription) string { return *d.Target.Id })
 	names, reasons := lookup.InstanceNames(r, ids...), s.diagnose(r, arn)
 	for _, d := range out.TargetHealthDescriptions {
-		id, port, h := *d.Target.Id, *d.Target.Port, d.TargetHealth
-		t.Add("", ui.Named(id, names[id]), ui.Number(port), state(*h.State),
+		id, port, h := *d.Target.Id, query.Val(d.Target.Port), d.TargetHealth
+		t.Add("", targetLink(id, names), portOf(d.Target.Port), state(*h.State),
 			reasons.of(target{id, port}, query.Val(h.Description)),
 			ui.Buttons(button(r, "Deregister", "/target-groups/deregister", "DeregisterTargets",
-				"target", id, "port", fmt.Sprint(port)).As(ui.Danger)))
+				"target", id, "port", portOf(d.Target.Port).Text).As(ui.Danger)))
 	}
 	return section(r.List(t, "Health"), nil, registerButton(r, arn))
 }

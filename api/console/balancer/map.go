@@ -162,9 +162,9 @@ func (d *drawing) group(arn string, link ui.Value, read func(string) ([]resource
 	return c
 }
 
-// target returns the line of a target. port is 0 in a Classic Load Balancer.
+// target returns the line of a target. port is 0 in a Classic Load Balancer, and for a function.
 func (d *drawing) target(id string, port int64, health, description string) resourcemap.Card {
-	c := resourcemap.Card{Link: ui.Named(id, d.names[id]), Badge: state(health)}
+	c := resourcemap.Card{Link: targetLink(id, d.names), Badge: state(health)}
 	if port != 0 {
 		c.Link.Note = strings.TrimSpace(fmt.Sprint(c.Link.Note, " port ", port))
 	}
@@ -180,7 +180,7 @@ func (d *drawing) readTargets(arn string) (cards []resourcemap.Card, _ error) {
 		func(t *wire.TargetHealthDescription) string { return *t.Target.Id })...)
 	for _, t := range out.TargetHealthDescriptions {
 		h := t.TargetHealth
-		cards = append(cards, d.target(*t.Target.Id, *t.Target.Port, *h.State, query.Val(h.Description)))
+		cards = append(cards, d.target(*t.Target.Id, query.Val(t.Target.Port), *h.State, query.Val(h.Description)))
 	}
 	return cards, err
 }

@@ -17,7 +17,7 @@ func registerForm(r *page.Request) (*ui.Page, error) {
 	name := r.Value("name")
 	fields, err := targetFields(r)
 	return &ui.Page{Title: either(name, "Register instances", "Register targets"), Parent: Link(name),
-		Intro: "Their security groups must allow traffic and health checks from the load balancer.",
+		Intro: "The security groups of instances must allow traffic and health checks from the load balancer.",
 		Form: &ui.Form{Submit: "Register", Fields: fields,
 			Permission: prefix + either(name, "RegisterInstancesWithLoadBalancer", "RegisterTargets")}}, err
 }
@@ -33,6 +33,10 @@ func targetFields(r *page.Request) ([]ui.Field, error) {
 	g, err := named(r, readGroups)
 	if err != nil {
 		return nil, err
+	}
+	if ofFunction(g) {
+		return []ui.Field{{Name: "Targets", Label: "Function ARN", Required: true,
+			Help: "The function's policy must allow elasticloadbalancing.amazonaws.com to call it."}}, nil
 	}
 	targets := ui.Field{Name: "Targets", Label: "IP addresses", Required: true, Help: "Separate them with spaces.",
 		Causes: []string{"address"}}

@@ -5,6 +5,7 @@ import (
 
 	"eucad/api/console/balancer"
 	"eucad/api/console/page"
+	"eucad/api/query"
 )
 
 func loadBalancers(r *page.Request) (found []Resource, err error) {
@@ -22,7 +23,7 @@ func targetGroups(r *page.Request) (found []Resource, err error) {
 	for _, g := range all {
 		link := balancer.Link(*g.TargetGroupArn)
 		found = append(found, Resource{ID: *g.TargetGroupArn, Name: link.Text, URL: link.URL,
-			arn: *g.TargetGroupArn, Texts: []string{*g.VpcId}})
+			arn: *g.TargetGroupArn, Texts: []string{query.Val(g.VpcId)}})
 	}
 	return found, err
 }
