@@ -13,6 +13,7 @@ import (
 	"eucad/api/console/consoletest"
 	"eucad/api/lambda/lambdatest"
 	"eucad/api/service/servicetest"
+	"eucad/roles/sim"
 )
 
 // fillFunctions adds one with the longest name, and with one of each of its parts.
@@ -33,7 +34,8 @@ func (s *site) fillFunctions() {
 	s.Must(w.Close())
 	code := map[string]any{"ZipFile": archive.Bytes()}
 	role := c.Query("iam:CreateRole", "RoleName", "Function", "AssumeRolePolicyDocument", servicetest.Policy(
-		`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}`)).OK().Field("Arn")
+		`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}`)).
+		OK().Field("Arn")
 	c.Query("iam:AttachRolePolicy", "RoleName", "Function",
 		"PolicyArn", "arn:aws:iam::aws:policy/service-role/AWSLambdaSQSQueueExecutionRole").OK()
 	c.Query("sqs:CreateQueue", "QueueName", name).OK()
@@ -53,8 +55,9 @@ func (s *site) fillFunctions() {
 func TestFunction(t *testing.T) {
 	t.Parallel()
 	const file, code = "lambda_function.py", "\ndef f():\n\treturn 'é'  \n# " + consoletest.Hostile + "\n"
-	s := newSite(t)
-	s.handlers.Set("hello", func(c lambdatest.Call) ([]byte, error) {
+	var handlers lambdatest.Handlers
+	s := newSite(t, func(o *sim.Options) { o.Development.Functions = handlers.Connect })
+	handlers.Set("hello", func(c lambdatest.Call) ([]byte, error) {
 		c.Print("Received " + string(c.Payload) + consoletest.Hostile)
 		archive, err := zip.NewReader(bytes.NewReader(c.Code), int64(len(c.Code)))
 		if err != nil || string(c.Payload) == "0" {
@@ -95,7 +98,7 @@ func TestFunction(t *testing.T) {
 	s.Fill("Event", "0")
 	s.Follow("Call function")
 	s.Has("The function failed", "division by zero")
-	// Chromium runs no script of a test while a page loads, so the call is held back.
+	// The submission is held back, so that the page stays to be inspected.
 	Eval[bool](s.Browser, `document.forms.form.addEventListener("submit", e => e.preventDefault()), true`)
 	s.Press("Call function")
 	s.Await("#calling", "up to a minute")
@@ -103,7 +106,4 @@ func TestFunction(t *testing.T) {
 	s.Follow("Log")
 	s.Await("table", "Received 0")
 	s.Inspect("function-log")
-
-	s.fillFunctions()
-	s.crawl(map[string]bool{}, "/functions", "/functions/detail?name="+strings.Repeat("Long", 16))
 }

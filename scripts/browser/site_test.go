@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"eucad/api/console/consoletest"
-	"eucad/api/lambda/lambdatest"
 	"eucad/api/service/servicetest"
 	"eucad/roles/config"
 	"eucad/roles/sim"
@@ -22,16 +21,12 @@ type site struct {
 	*Browser
 	t     testing.TB
 	image string
-
-	handlers lambdatest.Handlers
 }
 
-func newSite(t testing.TB) *site {
+func newSite(t testing.TB, change ...func(*sim.Options)) *site {
 	t.Helper()
 	prices := filepath.Join(t.TempDir(), "prices.json")
-	s := &site{t: t}
-	s.Site = consoletest.New(t, func(o *sim.Options) {
-		o.Development.Functions = s.handlers.Connect
+	s := &site{t: t, Site: consoletest.New(t, append(change, func(o *sim.Options) {
 		o.Listen, o.Zones = true, []string{"test-1a", "test-1b"}
 		o.Config.Manual = os.DirFS("../..")
 		o.Config.Listen, o.Config.Console, o.Config.Prices = "127.0.0.1:0", "127.0.0.1:0", prices
@@ -39,7 +34,7 @@ func newSite(t testing.TB) *site {
 			{"What": "volume", "Price": 0.0001}]}`), 0o600); err != nil {
 			t.Fatal(err)
 		}
-	})
+	})...)}
 	s.Browser = Start(t) // after the cloud, so that it ends first
 	for i, zone := range []string{"test-1a", "test-1a", "test-1b"} {
 		_, err := s.AddHosts(t.Context(), sim.HostOptions{Node: sim.Node(fmt.Sprint("node", i+1), zone,

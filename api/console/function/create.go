@@ -19,7 +19,7 @@ type starter struct {
 
 var starters = []starter{
 	{"python", "Python", "lambda_function.py", "lambda_function.lambda_handler",
-		`def lambda_handler(event: dict[str, str], context: object) -> dict[str, str]:
+		`def lambda_handler(event: dict, context: object) -> dict:
     print("Received", event)
     return {"message": f"Hello, {event.get('name', 'world')}!"}
 `},
@@ -32,9 +32,6 @@ export async function handler(event) {
 }
 
 func (s starter) runs(runtime string) bool { return strings.HasPrefix(runtime, s.language) }
-
-// fromZip stands for a language in the parameter from.
-const fromZip = "zip"
 
 func runtimeField(runtimes []string) ui.Field {
 	return ui.Field{Name: "Runtime", Label: "Runtime", Type: ui.Select, Options: ui.Options(runtimes...),
@@ -62,7 +59,7 @@ func (installed Runtimes) createForm(r *page.Request) (*ui.Page, error) {
 	var source []ui.Field
 	addTab := func(label, from string, fields ...ui.Field) {
 		link := ui.Link(label, page.URL("/functions/create", "from", from))
-		if p.Tabs == nil {
+		if p.Tabs == nil && r.Value("from") == "" { // so that it is marked
 			link.URL = "/functions/create"
 		}
 		if p.Tabs == nil || from == r.Value("from") {
@@ -75,7 +72,7 @@ func (installed Runtimes) createForm(r *page.Request) (*ui.Page, error) {
 			addTab(s.label, s.language, runtimeField(own), sourceField(s.file, s.code))
 		}
 	}
-	addTab("ZIP file", fromZip, runtimeField(runtimes), handlerField("index.handler"), zipField)
+	addTab("ZIP file", "zip", runtimeField(runtimes), handlerField("index.handler"), zipField)
 	name := ui.Field{Name: "FunctionName", Label: "Name", Required: true, Causes: []string{"already exist"}}
 	p.Styles, p.Form = []string{"upload.css", "function.css"}, &ui.Form{Submit: "Create",
 		Permission: "lambda:CreateFunction", Fields: slices.Concat([]ui.Field{name}, source, []ui.Field{roleField(r, "")})}

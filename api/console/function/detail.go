@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"eucad/api/console/loggroup"
 	"eucad/api/console/page"
 	"eucad/api/console/ui"
 	"eucad/api/lambda/wire"
@@ -19,7 +18,7 @@ func detail(r *page.Request) (*ui.Page, error) {
 		return nil, err
 	}
 	c := f.Configuration
-	p := tab(r, ui.Box("Configuration", configuration(f)), environment(c), triggers(r, c.FunctionName),
+	p := tab(r, ui.Box("Configuration", configuration(r, f)), environment(c), triggers(r, c.FunctionName),
 		ui.Columns{versions(r, c.FunctionName), aliases(r, c.FunctionName)}, layers(c), tagSection(r))
 	p.Actions = []ui.Action{r.Action("Edit", url(r, "edit"), "lambda:UpdateFunctionConfiguration").As(ui.Primary),
 		r.Action("Delete", url(r, "delete"), "lambda:DeleteFunction").As(ui.Danger)}
@@ -34,14 +33,14 @@ func reserved(f *wire.GetFunctionOutput) string {
 	return ""
 }
 
-func configuration(f *wire.GetFunctionOutput) (d ui.Details) {
+func configuration(r *page.Request, f *wire.GetFunctionOutput) (d ui.Details) {
 	c := f.Configuration
 	d.Add("Runtime", ui.Text(*c.Runtime))
 	d.Add("Handler", ui.Mono(*c.Handler))
 	d.Add("Memory", ui.Textf("%d MiB", *c.MemorySize))
 	d.Add("Timeout", ui.Textf("%d s", *c.Timeout))
 	d.Add("Role", roleLink(c))
-	d.Add("Log group", loggroup.Link(*c.LoggingConfig.LogGroup))
+	d.Add("Log group", ui.Link(*c.LoggingConfig.LogGroup, url(r, "log"))) // the group may not exist yet
 	concurrency := ui.Text(cmp.Or(reserved(f), "None"))
 	if concurrency.Text == "0" {
 		concurrency.Note = "Every call is throttled."

@@ -95,7 +95,11 @@ func TestManageAFunction(t *testing.T) {
 	}
 	developer := allowed("developer", `"lambda:*", "iam:CreateRole"`)
 	developer.Get("/functions/create").Fill("Name", "hello").Press("Create").Refused("Role", "iam:PutRolePolicy")
-	p := b.Get("/functions/create").Click("Node.js").Has("index.mjs").Fill("Name", "hello").Press("Create").
+	p := b.Get("/functions/create").Click("Node.js").Has("index.mjs")
+	if got := strings.Count(p.HTML(), "aria-current"); got != 2 {
+		t.Errorf("%d links are marked as current, want one in the menu and one tab", got)
+	}
+	p = p.Fill("Name", "hello").Press("Create").
 		Press("Call function").Has("This simulator does not run functions").Click("Overview").Has("nodejs26.x")
 	b.Get("/functions").Has("hello nodejs26.x")
 
@@ -104,7 +108,8 @@ func TestManageAFunction(t *testing.T) {
 		Fill("Environment variables", "AWS_REGION=x").Press("Save").Refused("Environment variables", "reserved").
 		Fill("Environment variables", "TEXT=é\t"+hostile+"\r\nTWO=2").Fill("Description", hostile).
 		Fill("Timeout in seconds", "901").Press("Save").Refused("Timeout in seconds", "900").
-		Fill("Timeout in seconds", "9").Fill("Reserved concurrency", "0").Press("Save").Has("9 s", "Every call is throttled")
+		Fill("Timeout in seconds", "9").Fill("Reserved concurrency", "0").Press("Save").
+		Has("9 s", "Every call is throttled")
 	one.Fill("Memory in MiB", "256").Fill("Timeout in seconds", "5").Press("Save").Has("Timeout in seconds is now: 9").
 		Press("Save").Has("256 MiB", "5 s", "Every call is throttled")
 	c.REST("lambda", http.MethodGet, functionAPI, "").OK(`"TEXT":"é\t`, `%2F?#","TWO":"2"`)
@@ -114,15 +119,15 @@ func TestManageAFunction(t *testing.T) {
 
 	c.REST("lambda", http.MethodPost, functionAPI+"/versions", `{"Description": "first"}`).OK()
 	c.REST("lambda", http.MethodPost, functionAPI+"/aliases", `{"Name": "live", "FunctionVersion": "1"}`).OK()
-	c.REST("lambda", http.MethodPost, functionAPI+"/policy", `{"StatementId": "uploads", "Action": "lambda:InvokeFunction",
-		"Principal": "s3.amazonaws.com", "SourceArn": "arn:aws:s3:::photos"}`).OK()
+	c.REST("lambda", http.MethodPost, functionAPI+"/policy", `{"StatementId": "uploads",
+		"Action": "lambda:InvokeFunction", "Principal": "s3.amazonaws.com", "SourceArn": "arn:aws:s3:::photos"}`).OK()
 	c.REST("lambda", http.MethodPost, "/2021-10-31/functions/hello/url", `{"AuthType": "AWS_IAM"}`).OK()
 	shown := []string{"1 first", "live 1", "s3.amazonaws.com uploads", "arn:aws:s3:::photos", "AWS_IAM", "team blue"}
 	p.Click("Add tag").Fill("Key", "team").Fill("Value", "blue").Press("Save").Has(shown...)
 	searchFor(b, "team=blue").Has("hello Function").Click("hello").Has(shown...)
 
 	reader := s.Login(s.ReadOnlyUser())
-	seen := reader.Get(p.URL).Has(shown...).Lacks("Not allowed User").Disabled("Edit", "Delete", "Add tag")
+	seen := reader.Get(p.URL).Has(shown...).Lacks("not authorized").Disabled("Edit", "Delete", "Add tag")
 	seen.Click("Code").Has("export async function").Disabled("Save", "Upload ZIP file")
 	seen.Click("Test").Disabled("Call function")
 	reader.Crawl("/functions")

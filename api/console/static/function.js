@@ -11,7 +11,7 @@ const allowed = !button.disabled;
 function show(running) {
   button.disabled = running || !allowed;
   notice.className = running ? "notice busy" : "";
-  notice.textContent = running ? "Calling… The first call starts a virtual machine, which can take up to a minute." : "";
+  notice.textContent = running ? "Calling… A first call starts a virtual machine, which can take up to a minute." : "";
   for (const earlier of document.querySelectorAll("main > :is(.notice, .code), #form > [role=alert]")) {
     earlier.toggleAttribute("hidden", running);
   }
