@@ -34,6 +34,8 @@ const (
 type server struct {
 	service.Deps
 	runs map[string]*run // the loop's, by stack ID
+
+	invoker *Invoker
 }
 
 var actions = service.Table[*server]{
@@ -72,8 +74,8 @@ var actions = service.Table[*server]{
 }
 
 // New returns CloudFormation.
-func New(d service.Deps) service.Service {
-	s, permissions := &server{d, map[string]*run{}}, authz.Declarations{}
+func New(d service.Deps, invoker *Invoker) service.Service {
+	s, permissions := &server{d, map[string]*run{}, invoker}, authz.Declarations{}
 	for name := range actions {
 		permissions[name] = authz.InHandler("cloudformation:" + name)
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"runtime/debug"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -35,6 +36,8 @@ type run struct {
 
 	*workspace                 // nil until it is loaded, and after an error
 	waits      map[string]*row // rows of an unloaded workspace, of which only the times count
+
+	invocations sync.Map // step token → *invocation
 }
 
 // takeTurns gives each account one turn, on the stack of its own that is due first.

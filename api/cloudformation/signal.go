@@ -29,6 +29,9 @@ const (
 
 	maxResponse = 4096   // bytes, as on AWS
 	maxSignals  = 10_000 // of a stack, until its operation ends
+
+	// responseTooLong stands for a provider's response of more than maxResponse bytes, which fails its resource.
+	responseTooLong = `{"Status": "FAILED", "Reason": "Response object is too long. The limit is 4096 bytes."}`
 )
 
 // addSignal stores a signal, unless its sender has sent one before, and reports whether it did. The caller saves the
@@ -91,9 +94,9 @@ func (s *server) signalResource(
 
 // responseURL returns where anybody who knows it can send signals to a resource. With a step's token, it is valid
 // only during that step.
-func (s *server) responseURL(rowID, stepToken string) string {
+func (s *server) responseURL(endpoint, rowID, stepToken string) string {
 	token := base64.RawURLEncoding.EncodeToString(s.DB.Seal([]byte(rowID+" "+stepToken), responseLabel))
-	return strings.TrimSuffix(s.Site.Endpoint, "/") + responsePath + "?token=" + token
+	return strings.TrimSuffix(endpoint, "/") + responsePath + "?token=" + token
 }
 
 // readToken returns the arguments of responseURL, or "" if the token is not valid.
@@ -111,7 +114,11 @@ func (s *server) serveResponse(w http.ResponseWriter, r *http.Request) {
 	err := error(errExpired)
 	if rowID, stepToken := s.readToken(r.URL.Query().Get("token")); rowID != "" {
 		var body []byte
-		if body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, maxResponse)); err != nil {
+		body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, maxResponse))
+		if _, tooLong := errors.AsType[*http.MaxBytesError](err); tooLong && stepToken != "" {
+			body, err = []byte(responseTooLong), nil
+		}
+		if err != nil {
 			err = invalid("The body must be complete, and at most %d bytes long.", maxResponse)
 		} else {
 			ctx := r.Context()

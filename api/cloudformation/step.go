@@ -267,6 +267,7 @@ func (w *workspace) describe(err error) string {
 func (h *host) succeed() {
 	r := h.row
 	step := r.Step
+	h.endCall(step.Token)
 	if action(step.Action) == remove {
 		h.deleted(r, cfn.DeleteComplete, "")
 		return
@@ -302,6 +303,7 @@ func (h *host) splitReplacement() *row {
 func (h *host) fail(reason string) {
 	r, op := h.row, &h.stack.Operation
 	step, status := r.Step, cfn.UpdateFailed
+	h.endCall(step.Token)
 	switch action(step.Action) {
 	case create:
 		status = cfn.CreateFailed

@@ -28,7 +28,7 @@ func (p *proposal) checkDeclared(doc *template.Document) {
 			continue
 		}
 		k := kindOf(def.Type)
-		if k == nil || def.Type == restrictGroupType {
+		if k == nil {
 			p.refuseType(def.Line, def.Name, def.Type)
 			continue
 		}
@@ -48,10 +48,6 @@ func (p *proposal) checkResource(k *kind, def *template.Resource, c *config) {
 			line := max(def.Line, section.LineOf(strings.Split(problem.Path, ".")...))
 			p.refuse(line, "%s (%s): %s%s %s", def.Name, def.Type, prefix, cloud.Clip(problem.Path), problem.Message)
 		}
-	}
-	if def.Type == restrictGroupType {
-		p.refuseType(def.Line, def.Name, def.Type)
-		return
 	}
 	report(def.Properties, "", k.validate(c.Properties))
 	if k.Signals { // AWS ignores these policies on other types

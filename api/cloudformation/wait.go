@@ -13,7 +13,7 @@ func waitHandle() *resource.Type {
 	return &resource.Type{Attributes: map[string]string{"Id": "ID"},
 		Create: resource.Operation{Do: func(_ context.Context, s *resource.Step) error {
 			h := s.Host.(*host)
-			s.ID = h.responseURL(h.row.ID, "")
+			s.ID = h.responseURL(h.Site.Endpoint, h.row.ID, "")
 			return nil
 		}}}
 }

@@ -26,6 +26,9 @@ type Development struct {
 
 	// Functions runs handlers in place of simulated guests. With nil, calls of functions fail.
 	Functions pool.Connect
+
+	// LocalFunctions says that handlers are processes of this host, which reach the cloud only at its endpoint.
+	LocalFunctions bool
 }
 
 func (d Development) adapt(v *sigv4.Verifier) {

@@ -3,6 +3,7 @@ package frontend
 import (
 	"net/url"
 
+	"eucad/api/cloudformation"
 	"eucad/api/delivery"
 	"eucad/api/lambda"
 	"eucad/api/lambda/pool"
@@ -22,6 +23,8 @@ type functions struct {
 	guests *serviceguest.Keeper
 	pool   *pool.Pool // nil in a simulator that runs none
 	http   *lambda.HTTP
+
+	providers *cloudformation.Invoker
 }
 
 func newFunctions(f *FrontEnd, policy place.Policy) functions {
@@ -29,6 +32,7 @@ func newFunctions(f *FrontEnd, policy place.Policy) functions {
 	fn := functions{guests: serviceguest.New(serviceguest.Options{DB: f.db, Zones: f.zones.Names, Policy: policy,
 		Attach: f.Guests.Attach, Supervisor: f.Disks.Images.AddSupervisor, Simulated: simulated})}
 	fn.http = &lambda.HTTP{ConsoleURL: f.cfg.ConsoleURL, OwnHosts: certifiesURLs(f.cfg)}
+	fn.providers = cloudformation.NewInvoker(f.opt.Development.LocalFunctions)
 	connect := f.opt.Development.Functions
 	if !simulated {
 		connect = func(g *serviceguest.Guest) (pool.Worker, func()) { return worker.NewClient(g), func() {} }
@@ -57,7 +61,7 @@ func (fn functions) service(d messaging.Deps, deliveries *delivery.Queue, o *obj
 }
 
 func (fn functions) tasks() []runner.Task {
-	tasks := []runner.Task{{Name: "service guests", Run: fn.guests.Run}}
+	tasks := []runner.Task{{Name: "service guests", Run: fn.guests.Run}, {Name: "custom resources", Run: fn.providers.Run}}
 	if fn.pool != nil {
 		tasks = append(tasks, runner.Task{Name: "functions", Run: fn.pool.Run})
 	}

@@ -67,7 +67,7 @@ func (f *FrontEnd) newServices(env *action.Env, ec2Loops []service.Loop, outside
 		secretsmanager.New(d, deliveries),
 		logs.New(d, f.Telemetry, f.Series),
 		f.functions.service(messages, deliveries, f.objects),
-		cloudformation.New(d),
+		cloudformation.New(d, f.functions.providers),
 		cloudtrail.New(d, f.gate.Trail),
 		quotas.New(d),
 		cost.New(d, f.Books.Prices, service.Loop{Name: "usage", Every: meter.BookEvery, Do: f.Books.Pass}),

@@ -51,6 +51,8 @@ func (f *fixture) args(c *cfntest.Cloud, version int) []string {
 		switch p.Name {
 		case "ImageId":
 			args = append(args, "ImageId="+c.Image)
+		case "CodeKey":
+			args = append(args, "CodeKey="+uploadCode(c))
 		case "NestedURL":
 			args = append(args, "NestedURL="+c.Upload(nestedTemplate))
 		}

@@ -107,15 +107,13 @@ B: *q`)
 func TestRefusalsNameTheWayAround(t *testing.T) {
 	cfntest.Simulate(t, func(c *cfntest.Cloud) {
 		for resource, want := range map[string]string{
-			"R: {Type: AWS::Lambda::Function}":    "Run the code on an instance",
+			"R: {Type: AWS::ApiGateway::RestApi}": "AWS::Lambda::Url",
 			"R: {Type: AWS::EFS::FileSystem}":     "NFS",
 			"R: {Type: AWS::RDS::DBInstance}":     "Run the database",
 			"R: {Type: AWS::ECS::Cluster}":        "user data",
 			"R: {Type: AWS::EC2::VPNGateway}":     "VPN server",
 			"R: {Type: AWS::EC2::TransitGateway}": "VPCPeeringConnection",
 			"R: {Type: AWS::SQS::Queue\u200b}":    "invisible character U+200B",
-
-			"CustomVpcRestrictDefaultSGHandler: {Type: AWS::Lambda::Function}": "restrictDefaultSecurityGroup",
 		} {
 			c.Stack("s").Start("CreateStack", "Resources:\n  "+resource).Fails("ValidationError", want)
 		}

@@ -18,7 +18,7 @@ Resources:
   Balancer:
     Type: AWS::ElasticLoadBalancingV2::LoadBalancer
     Properties: {LoadBalancerAttributes: [{Key: waf.fail_open.enabled, Value: true}]}
-  Targets: {Type: AWS::ElasticLoadBalancingV2::TargetGroup, Properties: {TargetType: lambda}}
+  Targets: {Type: AWS::ElasticLoadBalancingV2::TargetGroup, Properties: {TargetType: alb}}
   Listener:
     Type: AWS::ElasticLoadBalancingV2::Listener
     Properties:
@@ -26,7 +26,7 @@ Resources:
   Group:
     Type: AWS::AutoScaling::AutoScalingGroup
     Properties: {MinSize: 1, MaxSize: 1, HealthCheckType: EBS, LaunchTemplate: {LaunchTemplateId: x, Version: $Latest}}
-  Alarm: {Type: AWS::CloudWatch::Alarm, Properties: {OKActions: ["arn:aws:lambda:test-1:1:function:f"]}}
+  Alarm: {Type: AWS::CloudWatch::Alarm, Properties: {OKActions: ["arn:aws:ssm:test-1:1:opsitem:3"]}}
   Record: {Type: AWS::Route53::RecordSet, Properties: {Name: a.b, Type: A, GeoLocation: {CountryCode: DE}}}
   Certificate: {Type: AWS::CertificateManager::Certificate, Properties: {DomainName: a.b, ValidationMethod: EMAIL}}
 `).Fails("ValidationError", "waf.fail_open.enabled", "TargetType", "SslPolicy", "jwt-validation", "HealthCheckType",

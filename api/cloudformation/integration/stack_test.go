@@ -45,7 +45,7 @@ func TestRefusalListsAllProblems(t *testing.T) {
 		child := c.Upload("Resources:\n  Table: {Type: AWS::DynamoDB::Table}")
 		s := c.Stack("s")
 		s.Start("CreateStack", "\ufeffResources:\r\n"+strings.ReplaceAll(`  Queue: {Type: AWS::SQS::Queue}
-  Function: {Type: AWS::Lambda::Function}
+  Function: {Type: AWS::Serverless::Function}
   Vpc:
     Type: AWS::EC2::VPC
     Properties:
@@ -54,13 +54,13 @@ func TestRefusalListsAllProblems(t *testing.T) {
       Tags: [{Key: "aws:own", Value: x}]
   Child: {Type: AWS::CloudFormation::Stack, Properties: {TemplateURL: `+child+`}}
   Registry: {Type: AWS::ECR::Repository}
-  Custom: {Type: Custom::Thing, Properties: {ServiceToken: "arn:aws:lambda:test-1:1:function:f"}}
+  Custom: {Type: Custom::Thing, Properties: {ServiceToken: "arn:aws:sqs:test-1:1:q"}}
 Outputs:
   Out: {Value: !GetAtt Queue.Colour}`, "\n", "\r\n")).Fails("ValidationError",
-			"line 3: Function: the type AWS::Lambda::Function is not supported",
+			"line 3: Function: the type AWS::Serverless::Function is not supported",
 			"line 7: Vpc (AWS::EC2::VPC): Ipv4IpamPoolId is not supported",
 			"line 8: Vpc (AWS::EC2::VPC): Colour is not a property", "line 9:", "reserved prefix",
-			"line 10: Child", "line 2: Table", "eucad cdk-template", "line 12:", "no Lambda", "line 14:")
+			"line 10: Child", "line 2: Table", "eucad cdk-template", "line 12:", "or an SNS topic", "line 14:")
 		s.Call("DescribeStacks").Fails("ValidationError", "Stack with id s does not exist")
 		c.Root.REST("s3", "DELETE", strings.TrimPrefix(child, "http://localhost"), "").OK()
 		c.Root.REST("s3", "DELETE", "/templates", "").OK()

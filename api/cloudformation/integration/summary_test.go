@@ -23,8 +23,8 @@ Resources:
 			c.Root.Query(action, "TemplateBody", "Resources: {}").Fails("ValidationError", "At least one Resources")
 			c.Root.Query(action, "TemplateBody", valueTemplate("p", "!Ref Nothing")).
 				Fails("ValidationError", "Unresolved resource dependencies [Nothing]")
-			c.Root.Query(action, "TemplateBody", template+"\n  F: {Type: AWS::Lambda::Function}").
-				Fails("ValidationError", "line 5: F: the type AWS::Lambda::Function is not supported")
+			c.Root.Query(action, "TemplateBody", template+"\n  F: {Type: AWS::ECS::Cluster}").
+				Fails("ValidationError", "line 5: F: the type AWS::ECS::Cluster is not supported")
 		}
 
 		s := c.Stack("s")
@@ -39,17 +39,17 @@ Resources:
 func TestConditionLeavesAnUnservedTypeOut(t *testing.T) {
 	cfntest.Simulate(t, func(c *cfntest.Cloud) {
 		template := "Parameters: {Cloud: {Type: String}}\nConditions: {OnAWS: !Equals [!Ref Cloud, aws]}\n" +
-			valueTemplate("p", "1", "\n  F: {Type: AWS::Lambda::Function, Condition: OnAWS}")
+			valueTemplate("p", "1", "\n  F: {Type: AWS::ECS::Cluster, Condition: OnAWS}")
 		c.Root.Query("cloudformation:ValidateTemplate", "TemplateBody", template).OK("Cloud")
 		c.Root.Query("cloudformation:GetTemplateSummary", "TemplateBody", template).
 			OK("<UnrecognizedResourceTypes>")
 
 		s := c.Stack("s")
 		r := s.Start("CreateStack", template).Fails("ValidationError", "[Cloud] must have")
-		if strings.Contains(r.Body, "Lambda") {
+		if strings.Contains(r.Body, "ECS") {
 			c.T.Errorf("the refusal blames a resource that may be left out: %s", r.Body)
 		}
-		s.Start("CreateStack", template, "Cloud=aws").Fails("ValidationError", "line 5: F: the type AWS::Lambda")
+		s.Start("CreateStack", template, "Cloud=aws").Fails("ValidationError", "line 5: F: the type AWS::ECS")
 		s.Create(template, "Cloud=eucad")
 		expectValue(c, "p", "1")
 	})

@@ -16,7 +16,7 @@ type transformer struct {
 func unservedTransform(name *Node) error {
 	advice := "Apply the macro to the template before you deploy it."
 	if strings.HasPrefix(name.text(), "AWS::Serverless") || strings.HasPrefix(name.text(), "AWS::SecretsManager") {
-		advice = "It adds Lambda functions; run their code on an instance instead."
+		advice = "Declare its functions with the types AWS::Lambda::* instead."
 	}
 	return faultf(name.line, "Transform %s is not supported. The supported transforms are %s and, in the Transform "+
 		"section, %s. %s", name.text(), includeTransform, extensionsTransform, advice)

@@ -19,6 +19,7 @@ import (
 	"eucad/api/cloudformation/types/events"
 	"eucad/api/cloudformation/types/iam"
 	"eucad/api/cloudformation/types/kms"
+	"eucad/api/cloudformation/types/lambda"
 	"eucad/api/cloudformation/types/logs"
 	"eucad/api/cloudformation/types/rbin"
 	"eucad/api/cloudformation/types/route53"
@@ -34,7 +35,7 @@ var All = sync.OnceValue(func() resource.Table {
 	all := resource.Table{}
 	for _, table := range []resource.Table{
 		acm.Types(), autoscaling.Types(), cloudwatch.Types(), dlm.Types(), rbin.Types(), ec2.Types(), elb.Types(),
-		elbv2.Types(), events.Types(), iam.Types(), kms.Types(), logs.Types(), route53.Types(),
+		elbv2.Types(), events.Types(), iam.Types(), kms.Types(), lambda.Types(), logs.Types(), route53.Types(),
 		s3.Types(), secretsmanager.Types(), sns.Types(), sqs.Types(), ssm.Types(),
 	} {
 		maps.Copy(all, table)

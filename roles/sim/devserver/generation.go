@@ -44,7 +44,8 @@ func (s *Server) start(ctx context.Context) (_ *generation, err error) {
 	types, _ := cloud.ParseTypes(armTypes, "arm64")
 	g := new(generation)
 	o := sim.Options{Config: s.opt.Config, Zones: s.zones, Listen: true, Listeners: s.listeners,
-		Development: frontend.Development{Alias: Key, AliasOf: rootKeyID, Scope: s.checkRegion, Types: types,
+		Development: frontend.Development{LocalFunctions: true,
+			Alias: Key, AliasOf: rootKeyID, Scope: s.checkRegion, Types: types,
 			Seed: func(ctx context.Context, tx store.Tx) error { return seed(ctx, tx, g.Cloud, s.zones) }}}
 	if o.Development.Functions, err = s.localFunctions(); err != nil {
 		return nil, err

@@ -16,12 +16,12 @@ type (
 
 // Types returns the service's types.
 func Types() resource.Table {
-	metric := alarmType("MetricAlarm", "arn:aws:sns: arn:aws:autoscaling: arn:aws:automate: arn:aws:swf:")
+	metric := alarmType("MetricAlarm", "arn:aws:sns: arn:aws:lambda: arn:aws:autoscaling: arn:aws:automate: arn:aws:swf:")
 	metric.Refused = "ThresholdMetricId"
 	dashboard := resource.Operation{Action: "cloudwatch:PutDashboard", Properties: "*"}
 	return resource.Table{
 		"AWS::CloudWatch::Alarm":          metric,
-		"AWS::CloudWatch::CompositeAlarm": alarmType("CompositeAlarm", "arn:aws:sns:"),
+		"AWS::CloudWatch::CompositeAlarm": alarmType("CompositeAlarm", "arn:aws:sns: arn:aws:lambda:"),
 		"AWS::CloudWatch::Dashboard": {
 			Name: "DashboardName", MaxName: 255, ID: "$DashboardName", Overwrites: true,
 			Create: dashboard, Setters: []resource.Operation{dashboard},

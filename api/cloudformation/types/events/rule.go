@@ -107,6 +107,7 @@ func isServedTarget(text string) bool {
 	if !ok {
 		return false
 	}
-	prefix, served := map[string]string{"sqs": "", "sns": "", "logs": "log-group:", "events": "event-bus/"}[a.Service]
+	prefix, served := map[string]string{"sqs": "", "sns": "", "logs": "log-group:", "events": "event-bus/",
+		"lambda": "function:"}[a.Service]
 	return served && strings.HasPrefix(a.Resource, prefix) && !(a.Service == "sns" && a.FIFO())
 }

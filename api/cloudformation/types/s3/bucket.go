@@ -47,7 +47,7 @@ func bucketType() *resource.Type {
 			Remove: func(ctx context.Context, s *resource.Step, keys []string) error { return changeTags(ctx, s, keys, nil) }},
 		Refused: "AbacStatus=Disabled AccelerateConfiguration.AccelerationStatus=Suspended AnalyticsConfigurations " +
 			"IntelligentTieringConfigurations InventoryConfigurations MetadataConfiguration MetadataTableConfiguration " +
-			"MetricsConfigurations NotificationConfiguration.LambdaConfigurations ReplicationConfiguration " +
+			"MetricsConfigurations ReplicationConfiguration " +
 			"MetadataConfiguration.Destination MetadataConfiguration.InventoryTableConfiguration.TableArn " +
 			"MetadataConfiguration.InventoryTableConfiguration.TableName " +
 			"MetadataConfiguration.JournalTableConfiguration.TableArn " +
@@ -224,7 +224,7 @@ func check(p resource.Values) (found []resource.Problem) {
 			report(format+"."+name, "is not a property of this type")
 		}
 	}
-	for _, list := range []string{"QueueConfigurations", "TopicConfigurations"} {
+	for _, list := range []string{"LambdaConfigurations", "QueueConfigurations", "TopicConfigurations"} {
 		found = append(found, p.Unless("NotificationConfiguration."+list+".Event", func(event string) bool {
 			return !slices.ContainsFunc(unservedEvents, func(e string) bool { return strings.HasPrefix(event, e) })
 		})...)

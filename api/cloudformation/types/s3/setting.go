@@ -125,6 +125,7 @@ func notification() setting {
 	filter := newField("Filter", "", newField("S3Key", "", newField("Rules[]=FilterRule", "Name Value")))
 	return setting{subresource: "notification", absent: resource.Values{},
 		field: newField("NotificationConfiguration", "", newField(bridge, "EventBridgeEnabled"),
+			newField("LambdaConfigurations[]=CloudFunctionConfiguration", "Event Function=CloudFunction", filter),
 			newField("QueueConfigurations[]=QueueConfiguration", "Event Queue", filter),
 			newField("TopicConfigurations[]=TopicConfiguration", "Event Topic", filter)),
 		sending: func(b bucket, root *node) {

@@ -67,7 +67,7 @@ func setFilter(ctx context.Context, s *resource.Step) error {
 	return nil
 }
 
-const protocols = "sqs http https email email-json"
+const protocols = "sqs lambda http https email email-json"
 
 func isServed(protocol string) bool {
 	return slices.Contains(strings.Fields(protocols), strings.ToLower(protocol))
