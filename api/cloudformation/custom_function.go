@@ -135,6 +135,8 @@ func (h *host) takeResult(s *resource.Step, d *delivery, c *invocation) error {
 	switch {
 	case errors.Is(c.err, context.Canceled):
 		return nil
+	case resource.NotFound(c.err): // which a deletion would take for its success
+		return resource.Failf("%s", resource.Describe(c.err))
 	case !refused || f.Code != "TooManyRequestsException":
 		return c.err
 	case s.Now.Sub(s.Since("throttled")) >= throttleTime:

@@ -17,6 +17,7 @@ import (
 	"eucad/api/lambda/lambdatest"
 	"eucad/api/service/servicetest"
 	"eucad/roles/sim"
+	"eucad/scripts/tier"
 )
 
 // uploadCode stores a ZIP file in the bucket "templates", and returns its key.
@@ -188,11 +189,13 @@ func TestFailuresOfProviders(t *testing.T) {
 		fail("", func(r providerRequest) error { return p.succeed(r, strings.Repeat("a", 2100)) }, "too long")
 		p.expect("Create", "Delete s")
 
-		fail("", func(providerRequest) error {
-			time.Sleep(4 * time.Minute) // Lambda gives up on the guest
-			return nil
-		}, "Repeating the request", "CREATE_FAILED The guest that ran the function has failed")
-		p.expect("Create", "Create", "Create", "Delete s")
+		if tier.Full() {
+			fail("", func(providerRequest) error {
+				time.Sleep(4 * time.Minute) // Lambda gives up on the guest
+				return nil
+			}, "Repeating the request", "CREATE_FAILED The guest that ran the function has failed")
+			p.expect("Create", "Create", "Create", "Delete s")
+		}
 
 		// Another resource fails while the function runs. Its answer still says what to delete.
 		base += "  Gate: {Type: AWS::CloudFormation::WaitCondition, CreationPolicy: {ResourceSignal: {Timeout: PT20S}}}\n"
@@ -218,6 +221,10 @@ func TestProviderIsCalledAsTheStack(t *testing.T) {
 		p.StackOf(user, "s").Start("UpdateStack", base+thing("Thing", "Size: 2")).OK()
 		s.Expect("UPDATE_ROLLBACK_COMPLETE", "user/ann is not authorized to perform: lambda:InvokeFunction")
 		p.expect()
+
+		p.Root.REST("lambda", http.MethodDelete, "/2015-03-31/functions/provider", "").OK()
+		s.Call("DeleteStack").OK()
+		s.Expect("DELETE_FAILED", "Function not found").Delete("--RetainResources.member.1=Thing")
 	})
 }
 

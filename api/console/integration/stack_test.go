@@ -109,10 +109,10 @@ func TestStackLifecycle(t *testing.T) {
 
 func TestRefusedTemplate(t *testing.T) {
 	withStacks(t, func(t *testing.T, s stackSite) {
-		p := s.draft("bad", "Resources:\n  Code:\n    Type: AWS::Lambda::Function\n"+
+		p := s.draft("bad", "Resources:\n  Code:\n    Type: AWS::ECS::Cluster\n"+
 			"  Jobs:\n    Type: AWS::SQS::Queue\n    Properties:\n      Colour: '<hostile>'\n")
-		p.Has("does not serve AWS::Lambda::Function").Press("Create").Is(http.StatusUnprocessableEntity).
-			Has("The template is refused", "AWS::Lambda::Function", "line 7", "Colour: '<hostile>'")
+		p.Has("does not serve AWS::ECS::Cluster").Press("Create").Is(http.StatusUnprocessableEntity).
+			Has("The template is refused", "AWS::ECS::Cluster", "line 7", "Colour: '<hostile>'")
 		s.draft("bad", "Resources:\n  - [").Has("The template is refused")
 		s.browser.Get("/stacks").Has("No stacks yet")
 	})

@@ -5,7 +5,8 @@
 //
 // To roll out another release, deploy again with --context release=2.
 //
-// cdk.json turns off restrictDefaultSecurityGroup, which needs Lambda. Nothing here uses the VPC's default group.
+// cdk.json turns off restrictDefaultSecurityGroup, whose function the simulator cannot run. Nothing here uses the VPC's
+// default group.
 const { App, CfnOutput, Duration, Stack } = require('aws-cdk-lib');
 const autoscaling = require('aws-cdk-lib/aws-autoscaling');
 const ec2 = require('aws-cdk-lib/aws-ec2');

@@ -130,6 +130,10 @@ func TestStackGuest(t *testing.T) {
 	})
 }
 
+const waitingStack = `Resources:
+  Handle: {Type: AWS::CloudFormation::WaitConditionHandle}
+  Wait: {Type: AWS::CloudFormation::WaitCondition, Properties: {Handle: !Ref Handle, Count: 2, Timeout: 60}}`
+
 // Unchanged user data calls AWS's host name, which leads to the relay or to an interface endpoint.
 func TestStackGuestAtAWSName(t *testing.T) {
 	cfntest.Simulate(t, func(c *cfntest.Cloud) {
@@ -160,15 +164,27 @@ func TestStackGuestAtAWSName(t *testing.T) {
 			subnets.Field("subnetId"), "ServiceName", "com.amazonaws.test-1.cloudformation", "PolicyDocument",
 			servicetest.Policy(`"Effect": "Allow", "Principal": "*", "Action": "cloudformation:Describe*", "Resource": "*"`),
 		).OK().Field("vpcEndpointId")
+		waiting := c.Stack("waiting")
+		waiting.Start("CreateStack", waitingStack).OK()
+		time.Sleep(time.Second)
+		_, path, _ := strings.Cut(waiting.PhysicalID("Handle"), "/_eucad/")
+		// answer sends an unsigned PUT to a response URL's path, as the CDK's handlers do.
+		answer := func(id string) {
+			(&servicetest.Client{Site: c.Site}).REST("", http.MethodPut, "/_eucad/"+path,
+				`{"Status": "SUCCESS", "UniqueId": "`+id+`"}`, "Content-Type", "").OK()
+		}
 		c.Handler = through(netip.MustParseAddr(c.Root.Query("ec2:DescribeNetworkInterfaces", "Filter.1.Name", "description",
 			"Filter.1.Value.1", "*"+id).Field("privateIpAddress")))
 		g.get(cfnInit + "web").OK("hello from web")
 		g.get(cfnSignal+"web").Fails("AccessDenied", "VPC endpoint policy")
+		answer("endpoint")
 
 		c.Handler = through(fabric.APIRelay)
 		g.get(cfnSignal + "web").OK()
+		answer("relay")
 		c.Handler = nil
 		s.Expect("CREATE_COMPLETE")
+		waiting.Expect("CREATE_COMPLETE")
 	}, func(o *sim.Options) { o.Config.AWSNames = "regional" })
 }
 

@@ -120,9 +120,6 @@ bootstrap() {
 	END
 	expect 0 'Small\.Vpc = vpc-[0-9a-f]{17}' deploy --app 'node small.js'
 	expect 1 'cfn-exec-role.* is not authorized to perform: (?i)sns:' deploy --app 'node small.js topic'
-
-	sed -i 's/\(restrictDefaultSecurityGroup": \)false/\1true/' cdk.json
-	expect 1 'restrictDefaultSecurityGroup' deploy
 }
 
 # new_project keeps all the feature flags that cdk init writes.
@@ -145,7 +142,7 @@ new_project() {
 	expect 0 'Fn::GetStackOutput' cat cdk.out/Two.template.json
 	expect 0 '^arn:aws:sqs:.*:orders\n' aws ssm get-parameter --name queue --query Parameter.Value
 
-	expect 1 'AWS::Lambda::Function[^\n]*restrictDefaultSecurityGroup to false' deploy --all --context vpc=1
+	expect 1 'Custom::VpcRestrictDefaultSG[^\n]*does not run functions' deploy --all --context vpc=1
 	sed -i 's/\(restrictDefaultSecurityGroup": \)true/\1false/' cdk.json
 	expect 0 'CREATE_COMPLETE[ |]*AWS::EC2::SecurityGroup' deploy --all --context vpc=1
 	expect 0 'One: destroyed' cdk destroy --all --force --app cdk.out

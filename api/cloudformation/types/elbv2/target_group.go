@@ -14,11 +14,16 @@ import (
 const protocols = "HTTP HTTPS TCP TCP_UDP TLS UDP"
 
 var groupAttributes = attributeList{"TargetGroup", func(p values) attributeModel {
+	if isLambda(p) {
+		return &elb.TargetGroup{Protocol: balancer.HTTP, TargetType: p.String("TargetType")}
+	}
 	if p.Known("Protocol") == "" || resource.HasUnknown(p["TargetType"]) {
 		return nil
 	}
 	return &elb.TargetGroup{Protocol: balancer.Protocol(p.String("Protocol")), TargetType: p.String("TargetType")}
 }}
+
+func isLambda(p values) bool { return p.String("TargetType") == "lambda" }
 
 func targetGroupType() *resource.Type {
 	const id = "TargetGroupArn"
@@ -52,14 +57,17 @@ func targetGroupType() *resource.Type {
 			return cmp.Or(err, groupAttributes.actual(ctx, s, g))
 		},
 		Tags:    tagging(),
-		Refused: "HealthCheckEnabled=true TargetControlPort Targets.QuicServerId",
+		Refused: "TargetControlPort Targets.QuicServerId",
 		Check: func(p values) []resource.Problem {
-			problems := append(p.Only("TargetType", "instance ip"), p.Only("Protocol", protocols)...)
+			problems := append(p.Only("TargetType", "instance ip lambda"), p.Only("Protocol", protocols)...)
 			if problems != nil {
 				return problems
 			}
 			if strings.HasSuffix(p.String("Protocol"), "UDP") {
 				problems = p.Only("IpAddressType", "ipv4")
+			}
+			if !isLambda(p) && !resource.HasUnknown(p["TargetType"]) {
+				problems = append(problems, p.Only("HealthCheckEnabled", "true True TRUE")...)
 			}
 			return append(problems, groupAttributes.check(p)...)
 		},
@@ -75,7 +83,11 @@ func completeCheck(_ context.Context, s *step, in values) error {
 	}
 	interval := in.Int("HealthCheckIntervalSeconds", 0)
 	path, matcher, timeout := "/", values{"HttpCode": "200"}, min(5, interval-1)
-	if !strings.HasPrefix(s.New.String("Protocol"), "HTTP") {
+	if isLambda(s.New) {
+		interval = s.New.Int("HealthCheckIntervalSeconds", 35)
+		in["HealthCheckIntervalSeconds"], timeout = interval, min(30, interval-1)
+		fill("HealthCheckEnabled", false)
+	} else if !strings.HasPrefix(s.New.String("Protocol"), "HTTP") {
 		fill("HealthCheckProtocol", "TCP")
 		if matcher["HttpCode"], timeout = "200-399", min(10, interval); in["HealthCheckProtocol"] == "HTTP" {
 			timeout = min(6, interval)
@@ -115,11 +127,19 @@ func setTargets(ctx context.Context, s *step) error {
 	}
 	current, err := registered(ctx, s)
 	next := s.New.List("Targets")
-	if added := pick(next, current, false); err == nil && len(added) > 0 {
-		err = s.Do(ctx, "elbv2:RegisterTargets", values{"TargetGroupArn": s.ID, "Targets": added})
+	type change struct {
+		action  string
+		targets []any
 	}
-	if removed := pick(pick(s.Old.List("Targets"), next, false), current, true); err == nil && len(removed) > 0 {
-		err = s.Do(ctx, "elbv2:DeregisterTargets", values{"TargetGroupArn": s.ID, "Targets": removed})
+	changes := []change{{"elbv2:RegisterTargets", pick(next, current, false)},
+		{"elbv2:DeregisterTargets", pick(pick(s.Old.List("Targets"), next, false), current, true)}}
+	if isLambda(s.New) { // it cannot have two at once
+		slices.Reverse(changes)
+	}
+	for _, c := range changes {
+		if err == nil && len(c.targets) > 0 {
+			err = s.Do(ctx, c.action, values{"TargetGroupArn": s.ID, "Targets": c.targets})
+		}
 	}
 	return err
 }

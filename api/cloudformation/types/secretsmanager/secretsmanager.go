@@ -18,7 +18,8 @@ const api = "secretsmanager:"
 // Types returns Secrets Manager's types.
 func Types() resource.Table {
 	return resource.Table{
-		"AWS::SecretsManager::Secret": secretType(),
+		"AWS::SecretsManager::RotationSchedule": rotationType(),
+		"AWS::SecretsManager::Secret":           secretType(),
 		"AWS::SecretsManager::ResourcePolicy": {
 			Create: resource.Operation{Action: api + "PutResourcePolicy"}, ID: "ARN", Overwrites: true,
 			Exists: func(ctx context.Context, s *resource.Step) (bool, error) {
@@ -141,12 +142,17 @@ func setValue(ctx context.Context, s *resource.Step) error {
 
 func currentVersion(ctx context.Context, s *resource.Step) (string, error) {
 	out, err := s.Read(ctx, api+"DescribeSecret", resource.Values{"SecretId": s.ID})
-	for id, stages := range out.Map("VersionIdsToStages") {
-		if strings.Contains(resource.JSON(stages), `"AWSCURRENT"`) {
-			return id, nil
+	return versionWith(out, "AWSCURRENT"), err
+}
+
+// versionWith returns the version of a described secret that has a label, or "".
+func versionWith(secret resource.Values, label string) string {
+	for id, stages := range secret.Map("VersionIdsToStages") {
+		if strings.Contains(resource.JSON(stages), `"`+label+`"`) {
+			return id
 		}
 	}
-	return "", err
+	return ""
 }
 
 func check(p resource.Values) (found []resource.Problem) {

@@ -97,3 +97,25 @@ Resources:
       TargetFunctionArn: !GetAtt Function.Arn
       AuthType: !If [V1, AWS_IAM, NONE]
       Cors: !If [V1, {AllowOrigins: ["*"], MaxAge: 60}, !Ref AWS::NoValue]
+  Callers:
+    Type: AWS::Lambda::Permission
+    Properties: {FunctionName: !Ref Changing, Action: lambda:InvokeFunction, Principal: "*"}
+  Bucket:
+    Type: AWS::S3::Bucket
+    DependsOn: Callers
+    Properties:
+      NotificationConfiguration:
+        LambdaConfigurations: [{Event: "s3:ObjectCreated:*", Function: !GetAtt Changing.Arn}]
+  Topic: {Type: AWS::SNS::Topic, Properties: {Subscription: [{Protocol: lambda, Endpoint: !GetAtt Changing.Arn}]}}
+  Rule:
+    Type: AWS::Events::Rule
+    Properties: {EventPattern: {source: [shop]}, Targets: [{Id: a, Arn: !GetAtt Changing.Arn}]}
+  Secret: {Type: AWS::SecretsManager::Secret, Properties: {SecretString: first}}
+  Rotation:
+    Type: AWS::SecretsManager::RotationSchedule
+    DependsOn: Callers
+    Properties:
+      SecretId: !Ref Secret
+      RotationLambdaARN: !GetAtt Changing.Arn
+      RotationRules: !If [V1, {AutomaticallyAfterDays: 30}, {ScheduleExpression: rate(10 days)}]
+      RotateImmediatelyOnUpdate: !If [V1, !Ref AWS::NoValue, false]
