@@ -77,7 +77,9 @@ func (s *server) configure(ctx context.Context, rx store.Rx, v *lambda.Version, 
 		v.VPC = c.vpc
 	}
 	if c.LoggingConfig != nil {
-		v.LogGroup = cmp.Or(query.Val(c.LoggingConfig.LogGroup), defaultLogGroup(v.Name))
+		if err := setLogging(v, c.LoggingConfig); err != nil {
+			return err
+		}
 	}
 	if c.Environment != nil {
 		if err := setVariables(rx, v, c.Environment.Variables); err != nil {

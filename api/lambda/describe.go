@@ -20,7 +20,7 @@ func (s *server) summarize(v *lambda.Version, arn string) (*wire.FunctionConfigu
 		PackageType: new("Zip"), CodeSha256: &v.Code.SHA256, CodeSize: &v.Code.Size,
 		Runtime: &v.Runtime, Handler: &v.Handler, Architectures: []string{v.Architecture}, Role: &v.Role,
 		MemorySize: &v.MemoryMiB, Timeout: &v.TimeoutSeconds, EphemeralStorage: &wire.EphemeralStorage{Size: &v.StorageMiB},
-		LoggingConfig: &wire.LoggingConfig{LogFormat: new("Text"), LogGroup: &v.LogGroup},
+		LoggingConfig: describeLogging(v),
 		TracingConfig: &wire.TracingConfigResponse{Mode: &v.Tracing},
 		SnapStart:     &wire.SnapStartResponse{ApplyOn: new("None"), OptimizationStatus: new("Off")}}
 	for _, l := range v.Layers {

@@ -83,7 +83,7 @@ func deadLetterAttributes(requestID, condition string, out *outcome) map[string]
 func (s *server) describeResult(a *attempt, condition string, out *outcome) string {
 	request := map[string]any{"requestId": a.requestID, "functionArn": a.ARN, "condition": condition,
 		"approximateInvokeCount": a.Failures}
-	record := map[string]any{"version": "1.0", "timestamp": s.DB.Now().UTC().Format("2006-01-02T15:04:05.000Z"),
+	record := map[string]any{"version": "1.0", "timestamp": s.DB.Now().UTC().Format(recordTime),
 		"requestContext": request, "requestPayload": asJSON(a.payload)}
 	if out != nil {
 		response := map[string]any{"statusCode": http.StatusOK, "executedVersion": a.Qualifier()}

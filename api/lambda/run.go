@@ -87,15 +87,18 @@ func (s *server) poolFunction(v *lambda.Version) *pool.Function {
 
 // loadInto sends a guest its function.
 func (s *server) loadInto(ctx context.Context, g *serviceguest.Guest, w pool.Worker, v *lambda.Version) error {
-	env, err := v.Variables(s.DB)
+	own, err := v.Variables(s.DB)
 	if err != nil {
 		return err
 	}
+	env := map[string]string{}
 	if !g.AWSNames { // or its SDK would send the role's credentials to Amazon
-		own := env
-		env = map[string]string{"AWS_ENDPOINT_URL": s.Site.Endpoint}
-		maps.Copy(env, own)
+		env["AWS_ENDPOINT_URL"] = s.Site.Endpoint
 	}
+	if v.JSONLogs != nil {
+		env["AWS_LAMBDA_LOG_FORMAT"], env["AWS_LAMBDA_LOG_LEVEL"] = "JSON", v.JSONLogs.Application
+	}
+	maps.Copy(env, own)
 	var archives []io.Reader
 	for _, code := range v.Archives() {
 		r, _, err := s.code.Open(ctx, code.File)
@@ -107,7 +110,8 @@ func (s *server) loadInto(ctx context.Context, g *serviceguest.Guest, w pool.Wor
 	}
 	layers := len(archives) - 1
 	return w.Load(ctx, worker.Function{Name: v.Name, Version: v.Qualifier(), Runtime: v.Runtime, Handler: v.Handler,
-		Region: s.Site.Region, LogGroup: v.LogGroup, MemoryMiB: int(v.MemoryMiB), TmpMiB: int(v.StorageMiB), Env: env},
+		Region: s.Site.Region, LogGroup: v.LogGroup, MemoryMiB: int(v.MemoryMiB), TmpMiB: int(v.StorageMiB), Env: env,
+		Inline: strings.HasPrefix(v.Handler, "index.")}, // the name that CloudFormation gives to inline code
 		archives[layers], archives[:layers]...)
 }
 

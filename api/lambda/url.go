@@ -45,7 +45,9 @@ func (s *server) openURL(
 func saveURL(ctx context.Context, tx store.Tx, u *lambda.URL, authType *string, cors *wire.Cors) error {
 	update(&u.AuthType, authType)
 	if cors != nil {
-		u.CORS = (*lambda.CORS)(cors)
+		u.CORS = &lambda.CORS{AllowCredentials: cors.AllowCredentials, AllowHeaders: cors.AllowHeaders,
+			AllowMethods: cors.AllowMethods, AllowOrigins: cors.AllowOrigins, ExposeHeaders: cors.ExposeHeaders,
+			MaxAge: cors.MaxAge}
 		if u.CORS.IsEmpty() { // that is how clients remove it
 			u.CORS = nil
 		}

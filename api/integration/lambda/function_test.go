@@ -140,7 +140,7 @@ func TestRefusals(t *testing.T) {
 		for want, change := range map[string]func(*request){
 			"no other runtimes":         func(in *request) { in.Runtime = new("java21") },
 			"PackageType":               func(in *request) { in.PackageType = new("Image") },
-			"LogFormat":                 func(in *request) { in.LoggingConfig = &wire.LoggingConfig{LogFormat: new("JSON")} },
+			"LogLevel":                  func(in *request) { in.LoggingConfig = &wire.LoggingConfig{SystemLogLevel: new("WARN")} },
 			"KMSKeyArn":                 func(in *request) { in.KMSKeyArn = new("arn:aws:kms:test-1:123456789012:key/k") },
 			"cannot be assumed":         func(in *request) { in.Role = &foreign },
 			"Unzipped size":             func(in *request) { in.Code.ZipFile = bomb(1 << 40) },

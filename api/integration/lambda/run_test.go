@@ -125,7 +125,21 @@ func TestInvoke(t *testing.T) {
 		if s.invoke("echo", "3").OK(); !slices.Equal(last.Code, zipOf("newer")) || last.Guest == first.Guest {
 			t.Errorf("after an update, the guest %s has the code %q", last.Guest, last.Code)
 		}
+
+		s.send(&wire.UpdateFunctionConfigurationInput{FunctionName: new("echo"), LoggingConfig: &wire.LoggingConfig{
+			LogGroup: new("json"), LogFormat: new("JSON"), ApplicationLogLevel: new("WARN")}}).OK(`"SystemLogLevel":"INFO"`)
+		s.handlers.Set("echo", func(c lambdatest.Call) ([]byte, error) {
+			for _, line := range []string{"dropped", `{"level": "info", "dropped": 1}`, `{"level": "WARNING", "kept": 1}`} {
+				c.Print(line)
+			}
+			return []byte(c.Function.Env["AWS_LAMBDA_LOG_LEVEL"]), nil
+		})
+		s.invoke("echo", "4").OK("WARN")
 		time.Sleep(11 * time.Minute)
+		r = s.Root.JSON("logs:FilterLogEvents", `{"logGroupName": "json"}`).OK("kept", "platform.start", "billedDurationMs")
+		if strings.Contains(r.Body, "dropped") {
+			t.Errorf("the log has lines below its level: %s", r.Body)
+		}
 		s.wantGuests(0)
 
 		s.Root.Query("iam:UpdateAssumeRolePolicy", "RoleName", "run", "PolicyDocument", servicetest.Policy(

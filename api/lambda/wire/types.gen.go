@@ -1074,8 +1074,8 @@ type ListLayersOutput struct {
 // ListProvisionedConcurrencyConfigsInput holds the parameters of ListProvisionedConcurrencyConfigs.
 type ListProvisionedConcurrencyConfigsInput struct {
 	FunctionName *string `in:"uri" max:"140" min:"1" pattern:"(arn:(aws[a-zA-Z-]*)?:lambda:)?((eusc-)?[a-z]{2}((-gov)|(-iso([a-z]?)))?-[a-z]+-\\d{1}:)?(\\d{12}:)?(function:)?([a-zA-Z0-9-_]+)(:(\\$LATEST|[a-zA-Z0-9-_]+))?" required:"true"`
-	Marker       *string `in:"querystring" role:"page-token"`
-	MaxItems     *int64  `in:"querystring" max:"50" min:"1" role:"page-size"`
+	Marker       *string `ignored:"true" in:"querystring" role:"page-token"`
+	MaxItems     *int64  `ignored:"true" in:"querystring" max:"50" min:"1" role:"page-size"`
 }
 
 // ListProvisionedConcurrencyConfigsOutput is the answer of ListProvisionedConcurrencyConfigs.
@@ -1109,10 +1109,10 @@ type ListVersionsByFunctionOutput struct {
 
 // LoggingConfig is AWS's type of that name.
 type LoggingConfig struct {
-	ApplicationLogLevel *string `enum:"TRACE,DEBUG,INFO,WARN,ERROR,FATAL" unsupported:"true"`
-	LogFormat           *string `enum:"JSON,Text" except:"Text" unsupported:"true"`
+	ApplicationLogLevel *string `enum:"TRACE,DEBUG,INFO,WARN,ERROR,FATAL"`
+	LogFormat           *string `enum:"JSON,Text"`
 	LogGroup            *string `max:"512" min:"1" pattern:"[\\.\\-_/#A-Za-z0-9]+"`
-	SystemLogLevel      *string `enum:"DEBUG,INFO,WARN" unsupported:"true"`
+	SystemLogLevel      *string `enum:"DEBUG,INFO,WARN"`
 }
 
 // OnFailure is AWS's type of that name.

@@ -14,6 +14,9 @@ package wire
 //genwire:set *.S3Bucket pattern=[\w.-]*[\w-]
 //genwire:set DocumentDBEventSourceConfig.CollectionName pattern=
 
+// That listing is always empty.
+//genwire:set ListProvisionedConcurrencyConfigsInput.Ma* ignored=true
+
 // The handlers refuse other runtimes than this cloud's.
 //genwire:set *Input.Runtime enum=
 
@@ -33,8 +36,6 @@ package wire
 //genwire:set *Input.PublishTo unsupported=true
 //genwire:set *Input.SnapStart unsupported=true
 //genwire:set *Input.Tenan* unsupported=true
-//genwire:set LoggingConfig.*LogLevel unsupported=true
-//genwire:set LoggingConfig.LogFormat unsupported=true except=Text
 //genwire:set SnapStart.ApplyOn unsupported=true except=None
 //genwire:set VpcConfig.Ipv6AllowedForDualStack unsupported=true
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"maps"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -246,4 +247,17 @@ func TestRefusals(t *testing.T) {
 	if f.Load(t.Context(), Function{Runtime: hostShell.runtime}, bytes.NewReader(archive())) == nil {
 		t.Error("a second function was loaded")
 	}
+}
+
+func TestJSONLogs(t *testing.T) {
+	t.Parallel()
+	start := func(with installed, files ...string) *fixture {
+		f := newFixture(t, with)
+		maps.Copy(f.worker.config.Env, map[string]string{"AWS_LAMBDA_LOG_FORMAT": "JSON", "AWS_LAMBDA_LOG_LEVEL": "INFO"})
+		return f.load(with.runtime, files)
+	}
+	start(hostPython(), "index.py", evalPython).want(`logging.info("a\n%d", 1, extra={"user": 7})`, "null",
+		`^{"timestamp": "[^"]+", "level": "INFO", "message": "a\\n1", "logger": "root", "requestId": "id", "user": 7}\n¶$`)
+	start(hostNode(), "index.js", `exports.handler = async (text) => console.warn({ text });`).want("a\nb", "null",
+		`^{"timestamp":"`+timestamp+`","level":"WARN","requestId":"id","message":{"text":"a\\nb"}}\n¶$`)
 }

@@ -47,10 +47,14 @@ type Config struct {
 
 	VPC         *VPC `json:",omitempty"`
 	LogGroup    string
-	DeadLetter  string `json:",omitempty"` // the ARN of a queue or a topic
-	Description string `json:",omitempty"`
-	Tracing     string // has no effect
+	JSONLogs    *LogLevels `json:",omitempty"` // nil for logs in text
+	DeadLetter  string     `json:",omitempty"` // the ARN of a queue or a topic
+	Description string     `json:",omitempty"`
+	Tracing     string     // has no effect
 }
+
+// LogLevels are the lowest ones that reach a log.
+type LogLevels struct{ Application, System string }
 
 // A LayerUse is a layer of a function. Its code belongs to the function's account, and outlives the layer.
 type LayerUse struct {

@@ -43,8 +43,7 @@ func functionType() *resource.Type {
 		Actual: actualFunction,
 		Tags:   tagging("function"),
 		Refused: "CapacityProviderConfig Code.ImageUri Code.SourceKMSKeyArn CodeSigningConfigArn DurableConfig " +
-			"FileSystemConfigs FunctionScalingConfig ImageConfig KmsKeyArn LoggingConfig.ApplicationLogLevel " +
-			"LoggingConfig.LogFormat=Text LoggingConfig.SystemLogLevel PackageType=Zip PublishToLatestPublished " +
+			"FileSystemConfigs FunctionScalingConfig ImageConfig KmsKeyArn PackageType=Zip PublishToLatestPublished " +
 			"RuntimeManagementConfig.RuntimeVersionArn RuntimeManagementConfig.UpdateRuntimeOn=Auto SnapStart.ApplyOn=None " +
 			"TenancyConfig VpcConfig.Ipv6AllowedForDualStack",
 		NoEffect: "RuntimeManagementConfig SnapStart", // with the values that are left

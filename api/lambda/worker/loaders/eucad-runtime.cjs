@@ -85,8 +85,11 @@ class Connection {
  * @param {unknown[]} args
  */
 function log(level, ...args) {
-  const message = format(...args).replaceAll("\n", innerNewline);
-  let data = Buffer.from(`${new Date().toISOString()}\t${requestId}\t${level}\t${message}\n`);
+  const timestamp = new Date().toISOString();
+  const line = env.AWS_LAMBDA_LOG_FORMAT === "JSON"
+    ? jsonRecord({ timestamp, level, requestId }, args)
+    : `${timestamp}\t${requestId}\t${level}\t${format(...args).replaceAll("\n", innerNewline)}`;
+  let data = Buffer.from(line + "\n");
   while (data.length > 0) {
     try {
       data = data.subarray(fs.writeSync(1, data));
@@ -94,6 +97,20 @@ function log(level, ...args) {
       if (/** @type {NodeJS.ErrnoException} */ (error).code !== "EAGAIN") return;
     }
   }
+}
+
+/**
+ * Keeps the structure of a single argument, as AWS does.
+ * @param {object} fields
+ * @param {unknown[]} args
+ */
+function jsonRecord(fields, args) {
+  if (args.length === 1 && !(args[0] instanceof Error)) {
+    try {
+      return JSON.stringify({ ...fields, message: args[0] });
+    } catch { /* it has a cycle or a BigInt, which format can show */ }
+  }
+  return JSON.stringify({ ...fields, message: format(...args) });
 }
 
 /**

@@ -95,6 +95,30 @@ class LogHandler(logging.Handler):
             self.handleError(record)
 
 
+class JSONFormatter(logging.Formatter):
+    """Writes AWS's fields, and those that a caller has passed as extra."""
+
+    standard = {*vars(logging.makeLogRecord({})), "message", "asctime", "aws_request_id"}
+
+    def format(self, record: logging.LogRecord) -> str:
+        fields: dict[str, Any] = {
+            "timestamp": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(record.created)),
+            "level": record.levelname,
+            "message": record.msg if isinstance(record.msg, dict) else record.getMessage(),
+            "logger": record.name,
+            "requestId": getattr(record, "aws_request_id", ""),
+        }
+        if record.exc_info and record.exc_info[1]:
+            _, error, trace = record.exc_info
+            fields.update(errorType=type(error).__name__, errorMessage=str(error), stackTrace=traceback.format_tb(trace))
+        fields.update((name, value) for name, value in vars(record).items() if name not in self.standard)
+        return json.dumps(fields, default=str)
+
+
+def logs_json() -> bool:
+    return os.environ.get("AWS_LAMBDA_LOG_FORMAT") == "JSON"
+
+
 def log(message: str) -> None:
     print(message.rstrip("\n").replace("\n", INNER_NEWLINE) + "\n", end="", file=sys.__stdout__)
 
@@ -107,7 +131,10 @@ def start_logging() -> LogHandler:
     formatter = logging.Formatter(layout, "%Y-%m-%dT%H:%M:%S")
     formatter.converter = time.gmtime
     handler = LogHandler()
-    handler.setFormatter(formatter)
+    handler.setFormatter(JSONFormatter() if logs_json() else formatter)
+    level = os.environ.get("AWS_LAMBDA_LOG_LEVEL", "").upper().replace("TRACE", "DEBUG")
+    if isinstance(logging.getLevelName(level), int):
+        logging.getLogger().setLevel(level)
     logging.getLogger().addHandler(handler)
     return handler
 
@@ -125,8 +152,11 @@ def report(error: Exception, request_id: str) -> bytes:
     else:
         frames = traceback.extract_tb(error.__traceback__)
         kind, trace = type(error).__name__, traceback.format_list([f for f in frames if f.filename != __file__])
-    log(f"[ERROR] {kind}: {error}\nTraceback (most recent call last):\n{''.join(trace)}")
     payload = {"errorMessage": str(error), "errorType": kind, "requestId": request_id, "stackTrace": trace}
+    if logs_json():
+        log(json.dumps({"level": "ERROR", **payload}))
+    else:
+        log(f"[ERROR] {kind}: {error}\nTraceback (most recent call last):\n{''.join(trace)}")
     return json.dumps(payload).encode()
 
 
