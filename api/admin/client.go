@@ -86,8 +86,8 @@ func (c *Client) Call(ctx context.Context, method, path string, v any) error {
 	return json.NewDecoder(body).Decode(v)
 }
 
-// Import sends a file of size bytes, or -1, to a route that makes an image or a pack of it. It returns the last line of the
-// response, which has the result, and passes the others to show.
+// Import sends a file of size bytes, or -1, to a route that makes an image or a pack of it. It returns the last
+// line of the response, which has the result, and passes the others to show.
 func (c *Client) Import(
 	ctx context.Context, route string, q url.Values, file io.Reader, size int64, show func(Progress),
 ) (Progress, error) {

@@ -107,10 +107,10 @@ func (s *Server) removePack(r *http.Request) (removed Pack, err error) {
 		}
 		p := packs[name]
 		if p == nil || !p.Installed() {
-			return cloud.Faultf("InvalidPack.NotFound", "The pack %q is not installed. See: eucad pack list", name)
+			return cloud.Faultf(cloud.NoSuchEntity, "The pack %q is not installed. See: eucad pack list", name)
 		}
 		if p.Functions > 0 && r.FormValue("force") != "true" {
-			return cloud.Faultf("InvalidPack.InUse", "The pack %s is used by %s, whose calls would fail. "+
+			return cloud.Faultf("DependencyViolation", "The pack %s is used by %s, whose calls would fail. "+
 				"To remove it anyway, add --force.", name, Plural(p.Functions, "function"))
 		}
 		removed = *p

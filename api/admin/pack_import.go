@@ -42,7 +42,9 @@ var (
 type packReader struct{ *tar.Reader }
 
 // importPack stores nothing until it has checked all but the length of the image, which it stores first.
-func (s *Server) importPack(ctx context.Context, r *http.Request, progress func(string, int64, int64)) (Progress, error) {
+func (s *Server) importPack(
+	ctx context.Context, r *http.Request, progress func(string, int64, int64),
+) (Progress, error) {
 	archive, p, err := openPack(r.Body)
 	if err != nil {
 		return Progress{}, err

@@ -31,6 +31,7 @@ const (
 	mayHaveRun = "The call may have had effects."
 
 	deliveryKey = "delivery"
+	throttled   = "TooManyRequestsException"
 )
 
 // A delivery is the journal's record of a request to a function.
@@ -137,7 +138,7 @@ func (h *host) takeResult(s *resource.Step, d *delivery, c *invocation) error {
 		return nil
 	case resource.NotFound(c.err): // which a deletion would take for its success
 		return resource.Failf("%s", resource.Describe(c.err))
-	case !refused || f.Code != "TooManyRequestsException":
+	case !refused || f.Code != throttled:
 		return c.err
 	case s.Now.Sub(s.Since("throttled")) >= throttleTime:
 		return resource.Failf("The function was throttled for %.0f minutes. It needs free concurrency, and a guest for it "+

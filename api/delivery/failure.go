@@ -14,6 +14,9 @@ import (
 // ErrObsolete is a Sender's answer for a delivery that is no longer wanted. It does not count as a failure.
 var ErrObsolete = errors.New("the delivery is no longer wanted")
 
+// invalidPayload is Lambda's code for an event that is no JSON.
+const invalidPayload = "InvalidRequestContentException"
+
 var errExpired = errors.New("the message has reached its maximum age")
 
 // A verdict is an error with a Sender's decision about it.
@@ -86,7 +89,7 @@ func Describe(err error) (code, message string) {
 		return "NO_PERMISSIONS", f.Msg
 	case containsAny(f.Code, "NotFound", "NotExist", "NonExistent"):
 		return "NO_RESOURCE", f.Msg
-	case f.Code == "InvalidRequestContentException":
+	case f.Code == invalidPayload:
 		return "INVALID_JSON", f.Msg
 	case isThrottling(err):
 		return "THROTTLING", f.Msg

@@ -28,7 +28,7 @@ const (
 	deadLetterFailed  = "DeadLetterErrors"
 )
 
-// finish ends an event, and sends its result to the destination and the dead-letter queue. out is nil if it did not run.
+// finish ends an event, and sends its result to the destination and the dead-letter queue. out is nil unless it ran.
 func (s *server) finish(ctx context.Context, a *attempt, condition string, out *outcome) error {
 	trace := query.Val(out).trace
 	if out == nil { // its result may lead back to the function, which must not go on forever either

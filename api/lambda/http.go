@@ -59,7 +59,7 @@ func (h *HTTP) fault(err error) *cloud.Fault {
 	switch {
 	case errors.Is(err, budget.ErrExceeded) || errors.Is(err, context.DeadlineExceeded):
 		return errBusy
-	case isFault && (f.Code == "Blocked" || cloud.IsDenial(f.Code)):
+	case isFault && (f.Code == blocked || cloud.IsDenial(f.Code)):
 		return errForbidden
 	}
 	minute := time.Now().Unix() / 60

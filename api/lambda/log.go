@@ -20,12 +20,11 @@ type callLog struct {
 	call
 	server *server
 	stream string
-	began  time.Time
 	tail   []byte // has the lines of all levels
 }
 
 func (s *server) beginLog(c call, stream string) *callLog {
-	l := &callLog{call: c, server: s, stream: stream, began: s.DB.Clock().Now()}
+	l := &callLog{call: c, server: s, stream: stream}
 	if l.JSONLogs != nil {
 		l.addRecord("INFO", "platform.start", map[string]any{"version": c.Qualifier()})
 	} else {
@@ -47,7 +46,7 @@ func (l *callLog) addRecord(level, kind string, record map[string]any) {
 }
 
 func (l *callLog) write(text string, stored bool) {
-	if text = strings.ToValidUTF8(text, "\uFFFD"); !strings.HasSuffix(text, "\n") {
+	if !strings.HasSuffix(text, "\n") {
 		text += "\n"
 	}
 	l.tail = append(l.tail, text[max(0, len(text)-maxTail):]...)
@@ -57,12 +56,8 @@ func (l *callLog) write(text string, stored bool) {
 	}
 }
 
-// end writes AWS's last lines, and returns the duration that is billed. A guest can report any times, so it first
-// limits them to those that are possible.
+// end writes AWS's last lines, and returns the duration that is billed.
 func (l *callLog) end(r *worker.Result) (billed time.Duration) {
-	elapsed := l.server.DB.Clock().Now().Sub(l.began)
-	r.Init = min(max(r.Init, 0), elapsed)
-	r.Duration = min(max(r.Duration, 0), elapsed-r.Init)
 	billed = (r.Duration + r.Init).Truncate(time.Millisecond) + time.Millisecond
 	if l.JSONLogs != nil {
 		l.reportInJSON(r, billed)

@@ -18,7 +18,10 @@ import (
 	"eucad/store/module/lambda"
 )
 
-const serviceException = "ServiceException"
+const (
+	serviceException = "ServiceException"
+	blocked          = "Blocked" // the account is suspended
+)
 
 var errSimulated = cloud.Faultf(serviceException, "This simulator does not run functions. To run their handlers as "+
 	"local processes, start it with: eucad sim --run-functions")
@@ -62,7 +65,7 @@ func (s *server) run(ctx context.Context, c call) (*outcome, error) {
 	log := s.beginLog(c, lease.LogStream())
 	result, err := lease.Invoke(worker.Call{RequestID: c.requestID, InvokedARN: c.invokedARN, TraceID: trace,
 		ClientContext: c.clientContext, Timeout: time.Duration(c.TimeoutSeconds) * time.Second, Payload: c.payload},
-		func(l worker.Log) { log.add(l.Text) })
+		log.add)
 	if err != nil {
 		log.add("RequestId: " + c.requestID + " Error: the guest that ran this call has failed\n")
 		return nil, &cloud.Fault{Code: serviceException, Detail: err.Error(),
@@ -76,8 +79,8 @@ func (s *server) run(ctx context.Context, c call) (*outcome, error) {
 func (s *server) poolFunction(v *lambda.Version) *pool.Function {
 	f := &pool.Function{Account: v.AccountID, ARN: v.ARN, Version: v.Qualifier(), Revision: v.Revision,
 		Pack: lambda.PackOf(v.Runtime), MemoryMiB: int(v.MemoryMiB), TmpMiB: int(v.StorageMiB),
-		Load:        func(ctx context.Context, g *serviceguest.Guest, w pool.Worker) error { return s.loadInto(ctx, g, w, v) },
 		Credentials: func(ctx context.Context) (worker.Credentials, error) { return s.credentials(ctx, v) }}
+	f.Load = func(ctx context.Context, g *serviceguest.Guest, w pool.Worker) error { return s.loadInto(ctx, g, w, v) }
 	if v.VPC != nil {
 		f.Network = serviceguest.Network{Subnets: v.VPC.Subnets, Groups: v.VPC.Groups, Manager: v.FunctionARN(),
 			Description: "AWS Lambda VPC ENI-" + v.Name}
@@ -124,7 +127,7 @@ func (s *server) credentials(ctx context.Context, v *lambda.Version) (worker.Cre
 	c, err := s.IssueRole(ctx, s.Deps, sourceOf(v), v.Role, v.Origin, cloud.Session{Name: v.Name, Issued: now,
 		Expires: now.Add(pool.CredentialTime), Keys: map[string][]string{"lambda:SourceFunctionArn": {v.FunctionARN()}}})
 	if cloud.IsDenial(cloud.FaultCode(err)) && !errors.Is(err, service.ErrRevoked) {
-		err = cloud.Faultf(cloud.AccessDenied, "The role defined for the function cannot be assumed by Lambda.")
+		err = cloud.Faultf(cloud.AccessDeniedJSON, "The role defined for the function cannot be assumed by Lambda.")
 	}
 	return worker.Credentials{AccessKeyID: c.KeyID, SecretAccessKey: c.Secret, SessionToken: c.Token}, err
 }
@@ -137,7 +140,8 @@ var startCodes = map[string]string{
 	"InsufficientFreeAddressesInSubnet": "SubnetIPAddressLimitReachedException",
 	"NetworkInterfaceLimitExceeded":     "ENILimitReachedException",
 	cloud.AccessDenied:                  cloud.AccessDeniedJSON,
-	"Blocked":                           cloud.AccessDeniedJSON,
+	cloud.AccessDeniedJSON:              cloud.AccessDeniedJSON,
+	blocked:                             cloud.AccessDeniedJSON,
 }
 
 // explainStart returns what the caller may know of why a function got no process.

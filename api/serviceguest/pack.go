@@ -9,8 +9,8 @@ import (
 	"eucad/store/module/ec2"
 )
 
-// NoPack is the code of the Fault for a pack that is not installed. Services translate it.
-const NoPack = "PackNotInstalled"
+// NoPack is the code of the Fault for a pack that is not installed, whose files are images. Services translate it.
+const NoPack = "InvalidAMIID.NotFound"
 
 // CheckPack returns a Fault unless guests with a pack can start. Its name may be "".
 func (k *Keeper) CheckPack(ctx context.Context, rx store.Rx, name string) error {

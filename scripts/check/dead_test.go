@@ -32,6 +32,7 @@ var alive = map[string]string{
 	"scripts/browser":                     "tests of two packages drive Chromium with it",
 	"api/events.event":                    "fields are read by targets, as JSON",
 	"api/imds":                            "fields are read by who parses the signed document, as ASN.1",
+	"api/lambda.statement":                "fields are read by who parses the policy",
 	"api/messaging.Document":              "fields are read by who parses the policy",
 	"api/ssm/channel":                     "fields are read by the agent and the plugin, as JSON",
 	"api/ssm/managed.channelRequest":      "agents send these members",

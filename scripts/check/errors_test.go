@@ -75,6 +75,7 @@ func modelled(t *testing.T) map[string]map[string]int {
 var sayS3 = []string{
 	"api/console/search/query.go",                               // AccessDenied is also IAM's code
 	"api/sqs/access.go",                                         // and SQS's
+	"api/elbv2/function.go",                                     // and Elastic Load Balancing's
 	"roles/frontend/gate/stack_guest.go", "api/cloudformation/", // and CloudFormation's
 	"api/s3/", "store/object/", "store/cloud/quota.go", "roles/frontend/endpoint/endpoint_interface.go",
 	"roles/frontend/gate/authorize.go", "api/iam/", "api/sts/", "api/protocol/model.go"}
@@ -105,6 +106,11 @@ var computed = map[string]string{
 	"api/messaging/messaging.go":  "TestQueuePolicy",
 
 	"api/cloudformation/types/ec2/ec2.go": "EC2, whose faults it passes on",
+
+	"api/lambda/event_result.go": "EventBridge, whose faults it passes on",
+	"api/lambda/poll_receive.go": "SQS, whose faults it passes on",
+	"api/lambda/run.go":          "TestInvoke and TestBursts",
+	"api/protocol/rest.go":       "the services, whose faults it encodes",
 }
 
 // others are where codes are not EC2's.
@@ -360,6 +366,8 @@ var triedElsewhere = map[string]string{
 	cloud.QuotaFleets:   "api/ec2/testdata/fleets.txt tries it",
 	cloud.QuotaObjects:  "api/s3 tries it",
 	cloud.QuotaRequests: "api/throttle tries it",
+
+	cloud.QuotaServiceVCPUs: "api/integration/lambda tries it",
 
 	cloud.QuotaDiskShare:     "scripts/model tries it",
 	cloud.QuotaDatabaseShare: "store/traffic tries it",

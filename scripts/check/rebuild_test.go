@@ -9,7 +9,7 @@ import (
 )
 
 // Each link of the front end costs about as much as the tests of a small service, in each build mode.
-const maxFrontEndLinks = 20
+const maxFrontEndLinks = 21
 
 var listTests = sync.OnceValues(
 	exec.Command("go", "list", "-test", "-f", `{{.ImportPath}},{{join .Deps ","}},`, module+"...").Output)

@@ -161,6 +161,13 @@ var borrowed = map[string][]string{
 	"api/ssm/managed": {"ec2", "outbox", "store.Tags", "store.AccessKeys"},
 	"api/ssm":         {"outbox"},
 
+	"serviceguest": {"ec2"}, // its guests are instances, of accounts that make no calls
+
+	// The events that they send with service.Call, and the limits of a request.
+	"api/delivery": {"logs.Event", "logs.Stream", "logs.Time", "logs.Message", "logs.Size", "logs.MaxEvents",
+		"logs.MaxBytes", "logs.NotFound", "logs.AlreadyExists"},
+	"api/lambda": {"logs.Event", "logs.Position", "logs.Stream", "logs.Time", "logs.Message", "logs.Size"},
+
 	"connect": {"ec2.Instances", "store.Tags"}, // its permission is on an instance, and needs no other
 
 	// A zone's association requires ec2:DescribeVpcs. A name in a VPC has one owner, whatever the caller may see.

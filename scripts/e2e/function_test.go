@@ -116,7 +116,7 @@ func TestFunctionFaults(t *testing.T) {
 	h.answers("brief", `{"do": "loop"}`, "Task timed out after 2.00 seconds")
 	h.answers("brief", echo, "still here")
 	h.text("lambda delete-function --function-name brief")
-	for event, want := range map[string]string{"hog": "Runtime.OutOfMemory", "flood": "flooded", "fill": "quota exceeded"} {
+	for event, want := range map[string]string{"hog": "OutOfMemory", "flood": "flooded", "fill": "quota exceeded"} {
 		h.answers("probe", `{"do": "`+event+`"}`, want)
 		h.answers("probe", echo, "still here")
 	}
@@ -125,8 +125,8 @@ func TestFunctionFaults(t *testing.T) {
 	background := func(event string) (await func() string) {
 		done := make(chan string, 1)
 		go func() {
-			out, _ := h.try("/usr/bin/aws", "--endpoint-url", url, "lambda", "invoke", "--cli-read-timeout", "0", "--function-name",
-				"probe", "--cli-binary-format", "raw-in-base64-out", "--payload", event, "/dev/stdout")
+			out, _ := h.try("/usr/bin/aws", "--endpoint-url", url, "lambda", "invoke", "--cli-read-timeout", "0",
+				"--function-name", "probe", "--cli-binary-format", "raw-in-base64-out", "--payload", event, "/dev/stdout")
 			done <- out
 		}()
 		return func() string { return <-done }

@@ -28,6 +28,9 @@ func TestFunctionWithOpenTofu(t *testing.T) {
 		}
 		return out
 	}
+	// The provider calls S3 Control by that name. Only this host's namespace sees the mount.
+	h.ok("sh", "-ec", `{ cat /etc/hosts; echo "127.0.0.1 $1.localhost"; } >"$0"; mount --bind "$0" /etc/hosts`,
+		filepath.Join(h.files, "hosts"), h.text("sts get-caller-identity --query Account"))
 	tofu("init")
 	tofu("apply", "-auto-approve")
 	h.ok("sh", "-c", `printf 'the content' >"$0"`, dir+"/file")

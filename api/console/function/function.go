@@ -81,12 +81,17 @@ func tab(r *page.Request, body ...ui.Component) *ui.Page {
 		ui.Link("Log", url(r, "log")), ui.Link("Metrics", url(r, "metrics"))}}
 }
 
-func isMissing(err error) bool { return cloud.FaultCode(err) == "ResourceNotFoundException" }
+const (
+	notFound      = "ResourceNotFoundException"
+	staleRevision = "PreconditionFailedException"
+)
+
+func isMissing(err error) bool { return cloud.FaultCode(err) == notFound }
 
 // save sends an update that has a RevisionId.
 func save(r *page.Request, in any) error {
 	err := r.Exec(in)
-	if cloud.FaultCode(err) == "PreconditionFailedException" {
+	if cloud.FaultCode(err) == staleRevision {
 		return page.AboveForm(ui.Notice{Tone: ui.Bad, Title: "Nothing was saved, because the function has just changed",
 			Text: "The form still has your input. Look at the function in another window before you submit it again."})
 	}

@@ -36,7 +36,7 @@ func newSource(name string) *source {
 }
 
 // notEditable is the code of the errors that say why a function's code needs another editor.
-const notEditable = "NotEditable"
+const notEditable = "UnsupportedOperation"
 
 // handlerFiles returns the files in which a runtime looks for a handler, in its order.
 func handlerFiles(runtime, handler string) []string {

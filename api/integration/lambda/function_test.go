@@ -136,11 +136,12 @@ func TestRefusals(t *testing.T) {
 			return func(in *request) { in.Environment = &wire.Environment{Variables: map[string]string{name: value}} }
 		}
 		armELF := "\x7fELF" + strings.Repeat("\x00", 14) + "\xb7\x00"
+		levelOfText := wire.LoggingConfig{SystemLogLevel: new("WARN")}
 		foreign := addRole(s.Root, "ec2", "ec2.amazonaws.com")
 		for want, change := range map[string]func(*request){
 			"no other runtimes":         func(in *request) { in.Runtime = new("java21") },
 			"PackageType":               func(in *request) { in.PackageType = new("Image") },
-			"LogLevel":                  func(in *request) { in.LoggingConfig = &wire.LoggingConfig{SystemLogLevel: new("WARN")} },
+			"LogLevel":                  func(in *request) { in.LoggingConfig = &levelOfText },
 			"KMSKeyArn":                 func(in *request) { in.KMSKeyArn = new("arn:aws:kms:test-1:123456789012:key/k") },
 			"cannot be assumed":         func(in *request) { in.Role = &foreign },
 			"Unzipped size":             func(in *request) { in.Code.ZipFile = bomb(1 << 40) },

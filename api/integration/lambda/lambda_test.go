@@ -44,7 +44,9 @@ func inSite(t *testing.T, test func(*site), change ...func(*sim.Options)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{t: t}
-		s.Site = servicetest.New(t, append(change, func(o *sim.Options) { s.config, o.Development.Functions = o.Config, s.handlers.Connect })...)
+		s.Site = servicetest.New(t, append(change, func(o *sim.Options) {
+			s.config, o.Development.Functions = o.Config, s.handlers.Connect
+		})...)
 		s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
 			a, _, err := store.Accounts.Find(ctx, tx, s.Root.Account)
 			a.Limits = cloud.Limits{}

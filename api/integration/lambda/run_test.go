@@ -112,8 +112,8 @@ func TestInvoke(t *testing.T) {
 		first, rev := last, s.FrontEnd().DB().Rev()
 		s.invoke("echo", "2").OK("2")
 		time.Sleep(time.Second)
-		if now := s.FrontEnd().DB().RevOf(ec2.KindInstance); last.Process != first.Process || now > rev {
-			t.Errorf("a warm call had the process %v after %v, and changed instances: %t", last.Process, first.Process, now > rev)
+		if now := s.FrontEnd().DB().Rev(); last.Process != first.Process || now != rev {
+			t.Errorf("a warm call had the process %v after %v, and wrote: %t", last.Process, first.Process, now != rev)
 		}
 		s.Root.JSON("logs:FilterLogEvents", `{"logGroupName": "/aws/lambda/echo"}`).OK("said 2", "REPORT RequestId")
 		s.Root.ExpectMetric("2", "Sum", "AWS/Lambda", "Invocations", "FunctionName", "echo")
@@ -269,7 +269,8 @@ func TestGuestsFollowTheCloud(t *testing.T) {
 		s.attach("AWSLambdaVPCAccessExecutionRole")
 		vpc := s.Root.Query("ec2:CreateVpc", "CidrBlock", "10.9.0.0/16").OK().Field("vpcId")
 		subnet := s.Root.Query("ec2:CreateSubnet", "VpcId", vpc, "CidrBlock", "10.9.1.0/24").OK().Field("subnetId")
-		group := s.Root.Query("ec2:CreateSecurityGroup", "VpcId", vpc, "GroupName", "g", "GroupDescription", "g").Field("groupId")
+		group := s.Root.Query("ec2:CreateSecurityGroup", "VpcId", vpc, "GroupName", "g", "GroupDescription", "g").
+			Field("groupId")
 		s.run("inside", func(c lambdatest.Call) ([]byte, error) {
 			if _, ok := c.Function.Env["AWS_ENDPOINT_URL"]; !ok {
 				return nil, errors.New("in a VPC without AWS's host names, its SDK would call Amazon")

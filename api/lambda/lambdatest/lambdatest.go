@@ -61,7 +61,7 @@ func (g *guest) Load(_ context.Context, f worker.Function, code io.Reader, _ ...
 }
 
 // Invoke fails if the guest or ctx has ended when the handler returns.
-func (g *guest) Invoke(ctx context.Context, c worker.Call, log func(worker.Log)) (worker.Result, error) {
+func (g *guest) Invoke(ctx context.Context, c worker.Call, log func(string)) (worker.Result, error) {
 	g.handlers.mu.Lock()
 	handler := g.handlers.byName[g.function.Name]
 	g.handlers.mu.Unlock()
@@ -70,7 +70,7 @@ func (g *guest) Invoke(ctx context.Context, c worker.Call, log func(worker.Log))
 	}
 	start := time.Now()
 	payload, err := handler(Call{Call: c, Function: g.function, Code: g.code, Guest: g.ID,
-		Print: func(line string) { log(worker.Log{Text: line}) }})
+		Print: log})
 	r := worker.Result{Payload: payload}
 	if err != nil {
 		r = failure("Error", err.Error())

@@ -30,7 +30,7 @@ const (
 // A Worker runs the processes of one guest; see worker.Client.
 type Worker interface {
 	Load(ctx context.Context, f worker.Function, code io.Reader, layers ...io.Reader) error
-	Invoke(ctx context.Context, c worker.Call, log func(worker.Log)) (worker.Result, error)
+	Invoke(ctx context.Context, c worker.Call, log func(string)) (worker.Result, error)
 }
 
 // Connect returns the Worker of a guest, and what releases it after the guest's end.

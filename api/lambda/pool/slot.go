@@ -122,7 +122,7 @@ func (p *Pool) take(g *group) *Lease {
 func (l *Lease) LogStream() string { return l.slot.process.LogStream }
 
 // Invoke makes the call, which continues even if its client leaves. An error means that the guest has failed.
-func (l *Lease) Invoke(c worker.Call, log func(worker.Log)) (worker.Result, error) {
+func (l *Lease) Invoke(c worker.Call, log func(string)) (worker.Result, error) {
 	ctx, cancel := context.WithTimeout(l.pool.life, c.Timeout+graceTime) // in real time, as the worker's limits are
 	defer cancel()
 	c.Process = l.slot.process

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -70,7 +69,7 @@ func writeParts(w io.Writer, parts []io.Reader) error {
 
 // Invoke runs a call, and gives its output to log before it returns. An error means that the guest failed, not the
 // function. If ctx ends, the worker kills the process.
-func (c Client) Invoke(ctx context.Context, call Call, log func(Log)) (Result, error) {
+func (c Client) Invoke(ctx context.Context, call Call, log func(string)) (Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, maxInit+call.Timeout+answerMargin)
 	defer cancel()
 	start := time.Now()
@@ -88,15 +87,14 @@ func (c Client) Invoke(ctx context.Context, call Call, log func(Log)) (Result, e
 }
 
 // readAnswer moves every time and measurement into the range that is possible for a call that began at start.
-func readAnswer(r io.Reader, start time.Time, log func(Log)) (result Result, err error) {
-	room, last := maxLog+maxEvent, start.UnixMicro() // with the event that reports dropped output
+func readAnswer(r io.Reader, start time.Time, log func(string)) (result Result, err error) {
+	room := maxLog + maxEvent // with the event that reports dropped output
 	payload, err := readMessage(r, &result, func(data []byte) error {
-		room -= len(data) - timeBytes + eventCost
-		if len(data) <= timeBytes || room < 0 {
+		room -= len(data) + eventCost
+		if len(data) == 0 || room < 0 {
 			return errors.New("the log has an empty event or is too long")
 		}
-		last = max(last, min(int64(binary.BigEndian.Uint64(data)), time.Now().UnixMicro()))
-		log(Log{time.UnixMicro(last), strings.ToValidUTF8(string(data[timeBytes:]), "?")})
+		log(strings.ToValidUTF8(string(data), "?"))
 		return nil
 	})
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 )
 
 func logged(text string) []byte {
-	return append(startFrame(nil, logFrame, timeBytes+len(text)), "\x7f2345678"+text...)
+	return append(startFrame(nil, logFrame, len(text)), text...)
 }
 
 func TestBadAnswers(t *testing.T) {
@@ -23,7 +23,7 @@ func TestBadAnswers(t *testing.T) {
 		"empty event":   append(logged(""), good...),
 		"flood":         append(bytes.Repeat(logged(string(make([]byte, maxEvent))), maxLog/maxEvent+1), good...),
 	} {
-		if _, err := readAnswer(bytes.NewReader(in), time.Now(), func(Log) {}); err == nil {
+		if _, err := readAnswer(bytes.NewReader(in), time.Now(), func(string) {}); err == nil {
 			t.Errorf("%s: accepted", name)
 		}
 	}
@@ -34,9 +34,9 @@ func FuzzAnswer(f *testing.F) {
 	f.Add(appendMessage(logged("\xff"), Result{TimedOut: true, Duration: time.Hour, Init: -1, MaxMemoryMiB: -1}, nil))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		start := time.Now()
-		r, _ := readAnswer(bytes.NewReader(in), start, func(l Log) {
-			if l.Text == "" || !utf8.ValidString(l.Text) || l.Time.Sub(start).Abs() > time.Hour {
-				t.Errorf("impossible event %+v", l)
+		r, _ := readAnswer(bytes.NewReader(in), start, func(text string) {
+			if text == "" || !utf8.ValidString(text) {
+				t.Errorf("impossible event %q", text)
 			}
 		})
 		if min(r.Duration, r.Init) < 0 || max(r.Duration, r.Init) > time.Since(start) || r.MaxMemoryMiB < 0 ||

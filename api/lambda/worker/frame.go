@@ -12,13 +12,12 @@ import (
 const (
 	headerFrame  = 'H' // a Call or Result in JSON
 	payloadFrame = 'P'
-	logFrame     = 'L' // Unix microseconds in eight bytes, then the text
+	logFrame     = 'L' // the text of one event
 
 	maxHeader = 64 << 10
-	timeBytes = 8
 )
 
-var frameLimits = map[byte]uint32{headerFrame: maxHeader, payloadFrame: maxPayload, logFrame: timeBytes + maxEvent}
+var frameLimits = map[byte]uint32{headerFrame: maxHeader, payloadFrame: maxPayload, logFrame: maxEvent}
 
 func startFrame(b []byte, kind byte, size int) []byte {
 	return binary.BigEndian.AppendUint32(append(b, kind), uint32(size))

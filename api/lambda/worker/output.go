@@ -2,7 +2,6 @@ package worker
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"os"
 	"sync"
@@ -96,8 +95,7 @@ func (o *output) add(text []byte) {
 	if len(o.frames) == 0 {
 		o.timer.Reset(sendAfter)
 	}
-	o.frames = startFrame(o.frames, logFrame, timeBytes+len(text))
-	o.frames = append(binary.BigEndian.AppendUint64(o.frames, uint64(time.Now().UnixMicro())), text...)
+	o.frames = append(startFrame(o.frames, logFrame, len(text)), text...)
 }
 
 // drain reads what the pipe holds now. It ends even if the process goes on writing.

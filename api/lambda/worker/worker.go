@@ -39,12 +39,6 @@ type Call struct {
 	Payload                        []byte `json:"-"`
 }
 
-// A Log is one event of the function's output. Text is valid UTF-8 and not empty. As on AWS, it keeps its newline.
-type Log struct {
-	Time time.Time
-	Text string
-}
-
 // A Result is the outcome of a call.
 type Result struct {
 	Payload        []byte `json:"-"`

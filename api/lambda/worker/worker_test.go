@@ -78,7 +78,7 @@ func (f *fixture) want(event, payload, log string) Result {
 	f.Helper()
 	f.Payload, _ = json.Marshal(event)
 	var events strings.Builder
-	r, err := f.Invoke(f.Context(), f.Call, func(l Log) { events.WriteString(l.Text + "¶") })
+	r, err := f.Invoke(f.Context(), f.Call, func(text string) { events.WriteString(text + "¶") })
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func TestProcesses(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	f.Payload = []byte(`"print('waiting') or time.sleep(600)"`)
-	_, err := f.Invoke(ctx, f.Call, func(Log) {
+	_, err := f.Invoke(ctx, f.Call, func(string) {
 		other := *f
 		other.Process.Slot = 1
 		other.want(count, `\[1, "new"\]`, "")
