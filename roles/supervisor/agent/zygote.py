@@ -6,6 +6,7 @@ generators after a fork.
 
 from __future__ import annotations
 
+import functools
 import gc
 import json
 import os
@@ -18,9 +19,32 @@ CHANNEL = 3
 OWN_MODULES = set(sys.modules)  # a fresh loader has these too
 
 
+def cache_service_lists(loaders: Any) -> None:
+    """Every session would search botocore's hundreds of directories, which are read-only here, twice."""
+    Loader = loaders.Loader
+    search = Loader.list_available_services
+
+    def search_only(paths: list[str], type_name: str) -> Any:
+        return search(Loader(paths, include_default_search_paths=False), type_name)
+
+    @functools.lru_cache
+    def builtin(type_name: str) -> Any:
+        return search_only([Loader.BUILTIN_DATA_PATH], type_name)
+
+    def list_available_services(self: Any, type_name: str) -> Any:
+        others = [path for path in self.search_paths if path != Loader.BUILTIN_DATA_PATH]
+        if others == self.search_paths or type(self.file_loader) is not loaders.JSONFileLoader:
+            return search(self, type_name)
+        return sorted({*builtin(type_name), *search_only(others, type_name)})
+
+    Loader.list_available_services = loaders.instance_cache(list_available_services)
+
+
 def preload() -> None:
     import boto3
     import botocore.loaders
+
+    cache_service_lists(botocore.loaders)
 
     # Making a client imports more modules and compiles regular expressions. It sends nothing.
     for service in ("s3", "sqs"):
