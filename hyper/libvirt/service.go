@@ -17,6 +17,11 @@ import (
 func adaptToService(d *libvirtxml.Domain, m hyper.Machine) {
 	d.SysInfo, d.OS.SMBios = nil, nil
 	d.OnReboot = "destroy" // it would come back without its identity
+	if d.Type == "qemu" {
+		// With these, an emulated guest copies memory byte by byte, and has another level of page tables to walk.
+		d.CPU.Features = append(d.CPU.Features, libvirtxml.DomainCPUFeature{Policy: "disable", Name: "erms"},
+			libvirtxml.DomainCPUFeature{Policy: "disable", Name: "la57"})
+	}
 	x := d.Devices
 	x.Graphics, x.Videos = nil, nil
 	x.Channels[0].Target.VirtIO.Name = control.PortName
