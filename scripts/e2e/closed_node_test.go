@@ -61,15 +61,21 @@ func (c *closedNode) residentMiB(p procfs.Proc) float64 {
 	return float64(memory.Rss) / (1 << 20)
 }
 
-// cpuTime includes the threads and child processes that have ended.
 func (c *closedNode) cpuTime(p procfs.Proc) time.Duration {
+	used, err := processTime(p)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return used
+}
+
+// processTime returns a process's CPU time, with that of the threads and child processes that have ended.
+func processTime(p procfs.Proc) (time.Duration, error) {
 	var own unix.Timespec
 	clock := int32(^p.PID<<3 | 2) // as from clock_getcpuclockid; /proc counts only hundredths of a second
 	stat, err := p.Stat()
-	if err = errors.Join(err, unix.ClockGettime(clock, &own)); err != nil {
-		c.t.Fatal(err)
-	}
-	return time.Duration(own.Nano()) + time.Duration(stat.CUTime+stat.CSTime)*10*time.Millisecond
+	err = errors.Join(err, unix.ClockGettime(clock, &own))
+	return time.Duration(own.Nano()) + time.Duration(stat.CUTime+stat.CSTime)*10*time.Millisecond, err
 }
 
 // runGuests opens the node, has two guests use their volumes and the network, and closes the node again.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -69,6 +70,18 @@ func fileText(t testing.TB, path string) string {
 		t.Fatal(err)
 	}
 	return string(b)
+}
+
+// buildProgram returns the content of a program that is built in a Go module.
+func (h *functionHost) buildProgram(module string, args ...string) string {
+	h.t.Helper()
+	binary := filepath.Join(h.files, "program")
+	build := exec.Command("go", append([]string{"build", "-C", module, "-o", binary}, args...)...)
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		h.t.Fatalf("build in %s: %v\n%s", module, err, out)
+	}
+	return fileText(h.t, binary)
 }
 
 // zipArgument returns the value of --zip-file.

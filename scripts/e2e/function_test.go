@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -71,13 +70,7 @@ func TestFunctions(t *testing.T) {
 	h.answers("node", "{}", ":assumed-role/run/node")
 	h.answers("node", "{}", `"v26.`)
 
-	binary := filepath.Join(h.files, "bootstrap")
-	build := exec.Command("go", "build", "-C", "testdata/functions/hello", "-tags", "lambda.norpc", "-o", binary)
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the function in Go: %v\n%s", err, out)
-	}
-	h.create("hello", "provided.al2023", "bootstrap", fileText(t, binary))
+	h.create("hello", "provided.al2023", "bootstrap", h.buildProgram("testdata/functions/hello", "-tags=lambda.norpc"))
 	h.answers("hello", `{"Name": "Gopher"}`, `"Hello, Gopher, from hello"`)
 
 	h.functionInVPC()

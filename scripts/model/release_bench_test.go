@@ -201,13 +201,19 @@ func BenchmarkReleaseIdle(b *testing.B) {
 	}
 	time.Sleep(time.Minute) // for the work that follows the creation
 	before := [2]time.Duration{both[0].cpuTime(), both[1].cpuTime()}
+	var memory [2]float64
 	for b.Loop() {
 		time.Sleep(2 * time.Second)
+		for side, s := range both {
+			memory[side] += s.memory(s.front.cmd, "RssAnon:")
+		}
 	}
 	released, current := both[0].cpuTime()-before[0], both[1].cpuTime()-before[1]
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(1000*current.Seconds()/b.Elapsed().Seconds(), "ms-cpu/s")
 	b.ReportMetric(current.Seconds()/released.Seconds(), "x-release")
+	b.ReportMetric(memory[1]/float64(b.N), "MiB-anonymous")
+	b.ReportMetric(memory[1]/memory[0], "memory-x-release")
 }
 
 // call calls an action as the first client, and returns the body of its successful response.

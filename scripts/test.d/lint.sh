@@ -26,7 +26,7 @@ lint_shell() {
 
 lint_python() {
 	local files=(scripts/manual/doctest/*.py docs/examples/slurm/*.py scripts/e2e/testdata/slurm_policy.py
-		api/lambda/worker/loaders/*.py roles/supervisor/agent/zygote.py)
+		api/lambda/worker/loaders/*.py roles/supervisor/agent/zygote.py scripts/e2e/testdata/functions/emulator/*.py)
 	PATH=/usr/bin:$PATH # prefers the versions that the tier installs
 	flake8 --max-line-length 120 "${files[@]}"
 	mypy --strict --ignore-missing-imports --cache-dir "$build/mypy" "${files[@]}"

@@ -12,7 +12,6 @@ import (
 	"net/netip"
 	"os/exec"
 	"regexp"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -181,16 +180,6 @@ func (s *agentSite) holdElsewhere(ctx context.Context, conns []net.Conn) {
 	s.t.Cleanup(func() { holder.Wait() })
 }
 
-func liveMemory() float64 {
-	var m runtime.MemStats
-	for range 4 { // finalizers run, and stacks shrink by half each time
-		time.Sleep(time.Second)
-		runtime.GC()
-	}
-	runtime.ReadMemStats(&m)
-	return float64(m.HeapAlloc + m.StackInuse)
-}
-
 // BenchmarkIdleAgents measures the heap and stacks of 10,000 connected agents, and launches before, during and after
 // their connection. Meanwhile one agent sends the pings and heartbeats of all.
 func BenchmarkIdleAgents(b *testing.B) {
@@ -209,7 +198,7 @@ func BenchmarkIdleAgents(b *testing.B) {
 		s.awaitRunning(running)
 		return time.Since(start).Seconds()
 	}
-	without, before := launch(), liveMemory()
+	without, before := launch(), loadtest.LiveMemory()
 	ctx, stop := context.WithCancel(b.Context())
 	defer stop()
 	var conns []net.Conn
@@ -225,7 +214,7 @@ func BenchmarkIdleAgents(b *testing.B) {
 			conns = nil
 		}
 	}
-	each := (liveMemory() - before) / size
+	each := (loadtest.LiveMemory() - before) / size
 	s.ssm("GetConnectionStatus", `"Target": %q`, agents[1].Instance).OK(`"connected"`)
 
 	_, err := agents[0].Connect(ctx)
@@ -243,7 +232,7 @@ func BenchmarkIdleAgents(b *testing.B) {
 	}
 	with := launch()
 	stop()
-	liveMemory()
+	loadtest.LiveMemory()
 	b.ReportMetric(each/1024, "KiB/agent")
 	b.ReportMetric((without+launch())/2/with, "x-none")
 }

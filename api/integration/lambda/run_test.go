@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"eucad/api/lambda/lambdatest"
@@ -111,6 +112,9 @@ func TestInvoke(t *testing.T) {
 
 		first, rev := last, s.FrontEnd().DB().Rev()
 		s.invoke("echo", "2").OK("2")
+		if synctest.Wait(); s.FrontEnd().DB().Rev() != rev {
+			t.Error("a warm call has written to the store")
+		}
 		time.Sleep(time.Second)
 		if now := s.FrontEnd().DB().Rev(); last.Process != first.Process || now != rev {
 			t.Errorf("a warm call had the process %v after %v, and wrote: %t", last.Process, first.Process, now != rev)

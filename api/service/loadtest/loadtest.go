@@ -57,6 +57,17 @@ func AtOnce(n int, do func()) {
 	all.Wait()
 }
 
+// LiveMemory returns the bytes of the heap and stacks after garbage collection.
+func LiveMemory() float64 {
+	var m runtime.MemStats
+	for range 4 { // finalizers run, and stacks shrink by half each time
+		time.Sleep(time.Second)
+		runtime.GC()
+	}
+	runtime.ReadMemStats(&m)
+	return float64(m.HeapAlloc + m.StackInuse)
+}
+
 // LimitHeap fails a test during which the live heap grows by more than so many MiB. The test must not be parallel.
 // Call it outside virtual time.
 func LimitHeap(t *testing.T, mib int64) {
