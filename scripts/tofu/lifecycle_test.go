@@ -80,6 +80,7 @@ func (c *cloud) prepare(configuration string) {
 		c.write(filepath.Base(name), text)
 	}
 	c.write("disk.raw", bootableDisk())
+	c.run("echo >index.py; python3 -m zipfile -c function.zip index.py")
 	c.run(`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=example.com \
 		-keyout key.pem -out certificate.pem`)
 	c.run(`eucad image import --name ubuntu/images/hvm-ssd/ubuntu-jammy-22.04-amd64-server-20260101 \

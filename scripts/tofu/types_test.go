@@ -19,6 +19,18 @@ type resourceType struct {
 const notImportable = "-"
 
 var resourceTypes = map[string]resourceType{
+	// Lambda
+	"aws_lambda_alias":                {actions: "CreateAlias", importID: "{function_name}/{name}"},
+	"aws_lambda_event_source_mapping": {actions: "CreateEventSourceMapping"},
+	"aws_lambda_function": {actions: "CreateFunction PutFunctionConcurrency",
+		localArguments: []string{"filename", "publish", "last_modified", "qualified_arn", "qualified_invoke_arn", "version"}},
+	"aws_lambda_function_event_invoke_config": {actions: "PutFunctionEventInvokeConfig"},
+	"aws_lambda_function_recursion_config":    {actions: "PutFunctionRecursionConfig", importID: "{function_name}"},
+	"aws_lambda_function_url":                 {actions: "CreateFunctionUrlConfig"},
+	"aws_lambda_layer_version":                {importID: notImportable}, // an import lacks filename, which forces a replacement
+	"aws_lambda_layer_version_permission":     {},
+	"aws_lambda_permission":                   {importID: "{function_name}/{statement_id}"},
+
 	// SQS and SNS
 	"aws_sns_topic":        {actions: "CreateTopic SetTopicAttributes"},
 	"aws_sns_topic_policy": {},
@@ -275,7 +287,8 @@ var resourceTypes = map[string]resourceType{
 		localArguments: []string{"force_overwrite_replica_secret", "recovery_window_in_days"}},
 	"aws_secretsmanager_secret_policy": {actions: "PutResourcePolicy",
 		localArguments: []string{"block_public_policy"}},
-	"aws_secretsmanager_secret_version": {actions: "PutSecretValue UpdateSecretVersionStage"},
+	"aws_secretsmanager_secret_rotation": {actions: "RotateSecret", localArguments: []string{"rotate_immediately"}},
+	"aws_secretsmanager_secret_version":  {actions: "PutSecretValue UpdateSecretVersionStage"},
 
 	"aws_ssm_association": {actions: "CreateAssociation UpdateAssociation"},
 	"aws_ssm_document":    {actions: "CreateDocument UpdateDocument UpdateDocumentDefaultVersion"},
