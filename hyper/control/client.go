@@ -35,8 +35,9 @@ type Client struct {
 // Dial waits until the supervisor answers on conn, or ctx ends. The client owns conn, and Dial closes it on failure.
 // Closing conn must interrupt its Read and Write. A new connection to a guest ends the previous one.
 func Dial(ctx context.Context, conn io.ReadWriteCloser) (*Client, error) {
-	port := &hostPort{Reader: bufio.NewReaderSize(conn, 32<<10), conn: conn, done: make(chan struct{})}
-	if err := greet(ctx, conn, port.Reader); err != nil {
+	r := bufio.NewReaderSize(conn, 32<<10)
+	port := &hostPort{Reader: &pacedFrames{Reader: r}, conn: conn, done: make(chan struct{})}
+	if err := greet(ctx, conn, r); err != nil {
 		return nil, fmt.Errorf("wait for the guest's supervisor: %w", err)
 	}
 	t := &http.Transport{
@@ -119,7 +120,7 @@ func (c *Client) Close() error {
 
 // A hostPort is the host's end of the port, after the handshake.
 type hostPort struct {
-	*bufio.Reader
+	io.Reader
 	conn    io.WriteCloser
 	closing sync.Once
 	done    chan struct{}
