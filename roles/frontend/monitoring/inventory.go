@@ -117,7 +117,11 @@ func (v *inventory) followInstances(ctx context.Context, rx store.Rx) error {
 	}
 	changed, err := changedInstances(ctx, rx, v.followed)
 	var all []*instance
-	add := func(i *cloud.Instance, group string) { all = append(all, newInstance(i, group)) }
+	add := func(i *cloud.Instance, group string) {
+		if i.Service == nil { // nobody could read the metrics of a service guest
+			all = append(all, newInstance(i, group))
+		}
+	}
 	switch {
 	case errors.Is(err, store.ErrTooOld):
 		err = Running(ctx, rx, add)

@@ -155,7 +155,7 @@ func (g *Guard) countPool(ctx context.Context, z *zone, s space, usage *block.Us
 		if p.limits, err = allLimits(ctx, rx); err == nil {
 			p.volumes, err = z.volumes(ctx, rx)
 		}
-		return err
+		return cmp.Or(err, chargeTenants(ctx, rx, p.volumes))
 	})
 	if err != nil {
 		return p, err
@@ -190,6 +190,19 @@ func (g *Guard) decide(ctx context.Context, z *zone, s space, usage *block.Usage
 	}
 	g.db.Troubles().Among(z.trouble(), problems, fix)
 	return r, nil
+}
+
+// chargeTenants gives the disks of service guests to their tenants, because a companion has no limits.
+func chargeTenants(ctx context.Context, rx store.Rx, volumes []cloud.Volume) error {
+	companions, err := rx.Companions(ctx)
+	tenants := map[string]string{}
+	for _, a := range companions {
+		tenants[a.ID] = a.Tenant
+	}
+	for n, v := range volumes {
+		volumes[n].AccountID = cmp.Or(tenants[v.AccountID], v.AccountID)
+	}
+	return err
 }
 
 // restriction names the volumes and bases of the accounts that are over their shares.
