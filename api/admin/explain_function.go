@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	functions "eucad/api/lambda"
+	"eucad/api/serviceguest"
 	"eucad/store"
 	"eucad/store/cloud"
-	"eucad/store/cloud/place"
-	"eucad/store/module/ec2"
 	"eucad/store/module/lambda"
 )
 
@@ -93,14 +93,9 @@ func recentGuests(tenant *cloud.Account, all []cloud.Instance, match func(*cloud
 	return found
 }
 
-// lackOfCapacity returns why not even a guest with only the function's own memory would fit on any node, or "".
+// lackOfCapacity returns why a guest of the function would fit on no node, or "".
 func lackOfCapacity(ctx context.Context, rx store.Rx, v *lambda.Version) (string, error) {
-	fleet, err := ec2.ReadFleet(ctx, rx)
-	if err != nil {
-		return "", err
-	}
-	_, err = fleet.Place(place.DefaultPolicy, ec2.Need(rx, &cloud.Instance{AccountID: v.AccountID, Arch: "x86_64",
-		Type: cloud.ServiceGuestType, CPUs: 1, MemoryMiB: int(v.MemoryMiB), Service: &cloud.ServiceGuest{}}))
+	err := serviceguest.Fits(ctx, rx, functions.GuestSpec(v))
 	if f, ok := errors.AsType[*cloud.Fault](err); ok {
 		return cmp.Or(f.Detail, f.Msg), nil
 	}

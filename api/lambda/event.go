@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/base/backoff"
 	"eucad/store/cloud"
+	"eucad/store/module/deletion"
 	"eucad/store/module/lambda"
 	"eucad/store/traffic"
 )
@@ -98,6 +100,7 @@ type attempt struct {
 	call
 	event
 	config lambda.EventConfig
+	age    time.Duration // without the cloud's outages and the account's suspensions
 }
 
 func (s *server) readAttempt(ctx context.Context, d *delivery.Delivery, e event) (*attempt, error) {
@@ -111,9 +114,14 @@ func (s *server) readAttempt(ctx context.Context, d *delivery.Delivery, e event)
 		if err != nil {
 			return err
 		}
-		if a.snapshot, err = t.route(ctx, rx); err == nil {
-			a.config, _, err = lambda.EventConfigs.Find(ctx, rx, r.qualifiedARN())
+		if a.snapshot, err = t.route(ctx, rx); err != nil {
+			return err
 		}
+		if a.config, _, err = lambda.EventConfigs.Find(ctx, rx, r.qualifiedARN()); err != nil {
+			return err
+		}
+		clock, err := deletion.ClockOf(ctx, rx, deletion.Scope{Account: d.Account})
+		a.age, _ = clock.Waited(e.Received)
 		return err
 	})
 }
@@ -131,12 +139,11 @@ func (s *server) runEvent(ctx context.Context, d *delivery.Delivery) error {
 	if err != nil {
 		return ifMissing(err, delivery.ErrObsolete)
 	}
-	age := s.DB.Now().Sub(e.Received)
 	maxAge := cmp.Or(time.Duration(query.Val(a.config.MaxAgeSeconds))*time.Second, defaultEventAge)
 	switch reserved := a.function.Reserved; {
 	case reserved != nil && *reserved == 0:
 		return s.finish(ctx, a, "ZeroReservedConcurrency", nil)
-	case age > maxAge && d.Attempts+int(e.Failures) > 0: // an outage of the cloud costs no event its first attempt
+	case a.age > maxAge && d.Attempts+int(e.Failures) > 0:
 		return s.finish(ctx, a, "EventAgeExceeded", nil)
 	}
 	s.lanes.note(d.Target, 1)
@@ -146,9 +153,10 @@ func (s *server) runEvent(ctx context.Context, d *delivery.Delivery) error {
 	case cloud.FaultCode(err) == recursiveInvocation:
 		return s.finish(ctx, a, "RecursiveInvocationDetected", nil)
 	case err != nil:
-		return delivery.RetryAfter(backoff.After(d.Attempts, time.Second, maxThrottleWait), err)
+		// The jitter keeps events that arrived together from meeting again, when only one of them would run.
+		return delivery.RetryAfter(time.Second+rand.N(backoff.After(d.Attempts, time.Second, maxThrottleWait)), err)
 	}
-	s.record(a.snapshot, "AsyncEventAge", "Milliseconds", milliseconds(age))
+	s.record(a.snapshot, "AsyncEventAge", "Milliseconds", milliseconds(s.DB.Now().Sub(e.Received)))
 	if !out.Failed {
 		return s.finish(ctx, a, succeeded, out)
 	}
@@ -157,5 +165,13 @@ func (s *server) runEvent(ctx context.Context, d *delivery.Delivery) error {
 	}
 	e.Failures++
 	e.NotBefore = s.DB.Now().Add(time.Duration(e.Failures) * retryDelay)
-	return s.enqueue(ctx, s.newEvent(a.call, e))
+	return unhurried(s.enqueue(ctx, s.newEvent(a.call, e)))
+}
+
+// unhurried keeps an event whose failure cannot be stored, and delays its next run as much as possible.
+func unhurried(err error) error {
+	if err == nil {
+		return nil
+	}
+	return delivery.RetryAfter(maxThrottleWait, err)
 }

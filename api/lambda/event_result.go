@@ -63,7 +63,12 @@ func (s *server) finish(ctx context.Context, a *attempt, condition string, out *
 	if results == nil {
 		return nil
 	}
-	return s.enqueue(ctx, results...)
+	err := s.enqueue(ctx, results...)
+	if err != nil && condition == succeeded && ctx.Err() == nil { // running it again would repeat its effects
+		s.record(a.snapshot, destinationFailed, "Count", 1)
+		return nil
+	}
+	return unhurried(err)
 }
 
 func deadLetterAttributes(requestID, condition string, out *outcome) map[string]delivery.Attribute {

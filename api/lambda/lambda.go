@@ -112,7 +112,7 @@ var actions = service.Table[*server]{
 func New(o Options) service.Service {
 	s := &server{Options: o, code: o.Objects.Folder(lambda.Folder), logs: newLogBuffer(o.Deps)}
 	s.executions.byFunction, s.executions.unreserved = map[string]int64{}, map[string]int64{}
-	s.lanes.busy = map[string]int64{}
+	s.executions.bytes, s.lanes.busy = map[string]int64{}, map[string]int64{}
 	o.HTTP.s = s
 	o.Deliveries.Register(eventKind, s.runEvent)
 	o.Deliveries.Register(busKind, s.sendToBus)

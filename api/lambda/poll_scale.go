@@ -82,6 +82,8 @@ func (p *poller) awaitTurn(ctx context.Context, last *eventSource, results <-cha
 		case p.delay > 0 && pause > 0:
 			timer.Reset(pause)
 		case p.running >= limit:
+		case p.running > 0 && last != nil && p.Pool != nil && p.Pool.Backlogged(last.called.ARN, last.called.Revision):
+			timer.Reset(scaleEvery) // a further batch would use up its visibility timeout in the wait for a guest
 		case p.running >= p.scale:
 			grows = true
 			timer.Reset(max(scaleEvery, p.delay))

@@ -51,12 +51,13 @@ func (s *server) run(ctx context.Context, c call) (*outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	leave, err := s.admit(c.snapshot)
+	leave, err := s.admit(c.snapshot, int64(len(c.payload)))
 	if err != nil {
 		return nil, err
 	}
 	defer leave()
 	budget.Idle(ctx)
+	budget.ReleaseBody(ctx) // admit has counted it, so that long calls do not keep other accounts' uploads out
 	lease, err := s.Pool.Acquire(ctx, s.poolFunction(&c.Version))
 	if err != nil {
 		return nil, s.explainStart(c.snapshot, err)
@@ -76,11 +77,19 @@ func (s *server) run(ctx context.Context, c call) (*outcome, error) {
 	return &outcome{result, log.tail, trace}, nil
 }
 
+// GuestSpec returns that of a version's first guest.
+func GuestSpec(v *lambda.Version) serviceguest.Spec { return describeGuests(v).Spec() }
+
 func (s *server) poolFunction(v *lambda.Version) *pool.Function {
-	f := &pool.Function{Account: v.AccountID, ARN: v.ARN, Version: v.Qualifier(), Revision: v.Revision,
-		Pack: lambda.PackOf(v.Runtime), MemoryMiB: int(v.MemoryMiB), TmpMiB: int(v.StorageMiB),
-		Credentials: func(ctx context.Context) (worker.Credentials, error) { return s.credentials(ctx, v) }}
+	f := describeGuests(v)
+	f.Credentials = func(ctx context.Context) (worker.Credentials, error) { return s.credentials(ctx, v) }
 	f.Load = func(ctx context.Context, g *serviceguest.Guest, w pool.Worker) error { return s.loadInto(ctx, g, w, v) }
+	return f
+}
+
+func describeGuests(v *lambda.Version) *pool.Function {
+	f := &pool.Function{Account: v.AccountID, ARN: v.ARN, Version: v.Qualifier(), Revision: v.Revision,
+		Pack: lambda.PackOf(v.Runtime), MemoryMiB: int(v.MemoryMiB), TmpMiB: int(v.StorageMiB)}
 	if v.VPC != nil {
 		f.Network = serviceguest.Network{Subnets: v.VPC.Subnets, Groups: v.VPC.Groups, Manager: v.FunctionARN(),
 			Description: "AWS Lambda VPC ENI-" + v.Name}
@@ -165,16 +174,17 @@ func (s *server) explainStart(called *snapshot, err error) error {
 	return &cloud.Fault{Code: cmp.Or(startCodes[f.Code], serviceException), Msg: f.Msg, Detail: f.Detail}
 }
 
-// retire ends the guests of a version that was changed or deleted, or of all versions of a function.
+// retire ends the guests of a version that was deleted, or of all versions of a function.
 func (s *server) retire(arn string) {
 	if s.Pool != nil {
-		s.Pool.Retire(func(version string) bool { return version == arn || strings.HasPrefix(version, arn+":") })
+		s.Pool.Retire(func(f *pool.Function) bool { return f.ARN == arn || strings.HasPrefix(f.ARN, arn+":") })
 	}
 }
 
 // follow ends the guests of a version's former revision, and starts one for its first call.
 func (s *server) follow(v *lambda.Version) {
-	if s.retire(v.ARN); s.Pool != nil {
+	if s.Pool != nil {
+		s.Pool.Retire(func(f *pool.Function) bool { return f.ARN == v.ARN && f.Revision != v.Revision })
 		s.Pool.Prepare(s.poolFunction(v))
 	}
 }

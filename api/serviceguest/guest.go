@@ -30,13 +30,13 @@ type Guest struct {
 	AWSNames   bool // AWS's host names lead to this cloud in its VPC
 
 	keeper *Keeper
-	cpus   int
+	size   Size
 	life   context.Context // of its connection
 	cancel context.CancelCauseFunc
 
 	// The launch sets these.
-	sessionEpoch, mac string
-	trusted           []*x509.Certificate
+	node, sessionEpoch, mac string
+	trusted                 []*x509.Certificate
 
 	client   *control.Client
 	started  atomic.Bool
@@ -52,7 +52,7 @@ func (k *Keeper) Start(ctx context.Context, s Spec) (*Guest, error) {
 	if err := k.installSupervisor(ctx); err != nil {
 		return nil, err
 	}
-	g := &Guest{ID: cloud.NewID("i"), Tenant: s.Tenant, keeper: k, cpus: s.Size.CPUs, outdated: make(chan struct{})}
+	g := &Guest{ID: cloud.NewID("i"), Tenant: s.Tenant, keeper: k, size: s.Size, outdated: make(chan struct{})}
 	g.life, g.cancel = context.WithCancelCause(context.Background())
 	g.outdate = sync.OnceFunc(func() { close(g.outdated) })
 	ctx, cancel := k.DB.Clock().WithTimeout(ctx, startTime)
@@ -209,6 +209,9 @@ func (g *Guest) Assign(arn string) { g.resource.Store(&arn) }
 // RoundTrip implements http.RoundTripper.
 func (g *Guest) RoundTrip(r *http.Request) (*http.Response, error) { return g.client.RoundTrip(r) }
 
+// Outdate closes Outdated.
+func (g *Guest) Outdate() { g.outdate() }
+
 // Outdated is closed when the guest should finish its work and End, as in a drain or after the import of a pack.
 func (g *Guest) Outdated() <-chan struct{} { return g.outdated }
 
@@ -227,6 +230,7 @@ func (g *Guest) End(why string) {
 	if k.guests[g.ID] != nil {
 		delete(k.guests, g.ID)
 		k.ending[g.ID] = cloud.Clip(why)
+		k.noteEnd(g)
 		k.signal()
 	}
 }

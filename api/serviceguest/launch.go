@@ -5,6 +5,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"eucad/store"
 	"eucad/store/cloud"
@@ -20,6 +21,10 @@ type Spec struct {
 	Size    Size
 
 	Network Network // zero for the companion's VPC, which leads only outside
+
+	// Extra marks a guest that its service can do without. It leaves a quarter of the tenant's quota to the others, or
+	// one busy resource would starve the rest, also those that it waits for.
+	Extra bool
 
 	Node string // the only one that will do, even if it is cordoned; "" for any
 }
@@ -55,7 +60,7 @@ func (k *Keeper) launch(ctx context.Context, tx store.Tx, s *Spec, g *Guest) err
 	if err != nil {
 		return err
 	}
-	if err := tenant.Limits.Allow(cloud.QuotaServiceVCPUs, k.usedCPUs(s.Tenant, g), int64(s.Size.CPUs)); err != nil {
+	if err := allow(&tenant.Limits, k.usedCPUs(s.Tenant, g), s); err != nil {
 		return err
 	}
 	companion, err := ec2.EnsureCompanion(ctx, tx, &tenant, k.Zones())
@@ -66,7 +71,7 @@ func (k *Keeper) launch(ctx context.Context, tx store.Tx, s *Spec, g *Guest) err
 	if err != nil {
 		return err
 	}
-	i := newInstance(tx, g.ID, companion.ID, s)
+	i := newInstance(tx.Now(), g.ID, companion.ID, s)
 	if err := k.setSoftware(ctx, tx.Rx, &i); err != nil {
 		return err
 	}
@@ -74,7 +79,7 @@ func (k *Keeper) launch(ctx context.Context, tx store.Tx, s *Spec, g *Guest) err
 	if err != nil {
 		return err
 	}
-	choice, subnet, err := k.place(ctx, tx, s, &i, subnets)
+	choice, subnet, err := k.place(ctx, tx, s, subnets)
 	if err != nil {
 		return err
 	}
@@ -92,14 +97,23 @@ func (k *Keeper) launch(ctx context.Context, tx store.Tx, s *Spec, g *Guest) err
 	if err != nil {
 		return err
 	}
-	g.AWSNames = vpc.AWSNames.On()
+	g.AWSNames, g.node = vpc.AWSNames.On(), i.Node
 	g.sessionEpoch, g.mac, g.trusted = tenant.SessionEpoch, nic.MAC, ca.Trusted()
 	k.register(g) // the next launch must count it, even if they share a commit
 	return nil
 }
 
-func newInstance(tx store.Tx, id, companion string, s *Spec) cloud.Instance {
-	now := tx.Now()
+func allow(limits *cloud.Limits, used int64, s *Spec) error {
+	limit, more := limits.Of(cloud.QuotaServiceVCPUs), int64(s.Size.CPUs)
+	err := limits.Allow(cloud.QuotaServiceVCPUs, used, more)
+	if err == nil && s.Extra && used+more > limit-limit/4 {
+		return cloud.Faultf(OverQuota, "The account's guests use %d of %d vCPUs, and the rest is kept for its other "+
+			"resources. Ask the operator to raise the limit '%s'.", used, limit, cloud.QuotaServiceVCPUs)
+	}
+	return err
+}
+
+func newInstance(now time.Time, id, companion string, s *Spec) cloud.Instance {
 	return cloud.Instance{ID: id, AccountID: companion, ReservationID: cloud.NewID("r"), State: cloud.Pending, Boot: 1,
 		Since: now, Launched: now, Created: now, StatusSince: now,
 		Type: cloud.ServiceGuestType, Arch: "x86_64", CPUs: s.Size.CPUs, MemoryMiB: s.Size.MemoryMiB,
@@ -140,9 +154,9 @@ func findCompanionNetwork(ctx context.Context, rx store.Rx, companion string) (c
 	return cloud.Interface{AccountID: companion, Groups: []string{group.ID}}, subnets, cmp.Or(groupErr, err)
 }
 
-// place tries the subnets in random order, which spreads guests over the zones. The policy sees the tenant.
+// place tries the subnets in random order, which spreads guests over the zones.
 func (k *Keeper) place(
-	ctx context.Context, tx store.Tx, s *Spec, i *cloud.Instance, subnets []cloud.Subnet,
+	ctx context.Context, tx store.Tx, s *Spec, subnets []cloud.Subnet,
 ) (c place.Choice, _ cloud.Subnet, refusal error) {
 	fleet, err := ec2.Fleet(ctx, tx)
 	if err != nil {
@@ -152,8 +166,7 @@ func (k *Keeper) place(
 	if s.Node != "" {
 		fleet, policy = fleet.Opened(s.Node), place.Target(s.Node)
 	}
-	need := ec2.Need(tx.Rx, i)
-	need.Account, need.DiskGiB = s.Tenant, s.Size.ScratchGiB
+	need := needOf(tx.Rx, s)
 	subnets = slices.Clone(subnets)
 	rand.Shuffle(len(subnets), func(a, b int) { subnets[a], subnets[b] = subnets[b], subnets[a] })
 	for _, subnet := range subnets {
@@ -199,7 +212,7 @@ func (k *Keeper) register(g *Guest) {
 func (k *Keeper) usedCPUs(tenant string, except *Guest) (n int64) {
 	for _, g := range k.all() {
 		if g.Tenant == tenant && g != except {
-			n += int64(g.cpus)
+			n += int64(g.size.CPUs)
 		}
 	}
 	return n

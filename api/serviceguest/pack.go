@@ -3,6 +3,7 @@ package serviceguest
 import (
 	"context"
 	"fmt"
+	"runtime"
 
 	"eucad/store"
 	"eucad/store/cloud"
@@ -14,6 +15,10 @@ const NoPack = "InvalidAMIID.NotFound"
 
 // CheckPack returns a Fault unless guests with a pack can start. Its name may be "".
 func (k *Keeper) CheckPack(ctx context.Context, rx store.Rx, name string) error {
+	if runtime.GOARCH != "amd64" && !k.Simulated {
+		return cloud.Faultf(NoPack, "Service guests run the front end's own binary, so this cloud's front end must be an "+
+			"x86_64 host.")
+	}
 	_, err := k.findPacks(ctx, rx, cloud.BasePack, name)
 	return err
 }

@@ -56,6 +56,7 @@ type Keeper struct {
 	mu     sync.Mutex
 	guests map[string]*Guest
 	ending map[string]string // why, by ID, until that is stored
+	ended  []*Guest          // lately; see leaving
 }
 
 // New returns a Keeper, whose guests are not watched or terminated before Run.

@@ -331,3 +331,53 @@ func TestGuestsFollowTheCloud(t *testing.T) {
 		}))
 	})
 }
+
+func TestSharing(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.addNode("n1", 16)
+		s.run("inner", sleeps(time.Second))
+		s.run("outer", func(c lambdatest.Call) ([]byte, error) {
+			r := s.invoke("inner", string(c.Payload))
+			return []byte(r.Code() + r.Body), nil
+		})
+		if codes := s.together(100, "outer"); codes[""] != 100 {
+			t.Errorf("100 calls that each wait for another function: %v", codes)
+		}
+
+		// Neither a function that no node can run nor an update without a change costs another its guest.
+		s.run("warm", whereItRuns)
+		guest := s.invoke("warm", "").OK().Body
+		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
+			n, _, err := ec2.Nodes.Find(ctx, tx, "n1")
+			n.DiskGiB = 0
+			return errors.Join(err, ec2.Nodes.Put(ctx, tx, n))
+		}))
+		s.changeAccount(func(ctx context.Context, tx store.Tx, a *cloud.Account) error {
+			a.Limits.Unlimited = true
+			return store.Accounts.Put(ctx, tx, *a)
+		})
+		s.run("large", whereItRuns, func(in *wire.CreateFunctionInput) { in.MemorySize = new(int64(4096)) })
+		s.invoke("large", "").Fails(throttled, "capacity")
+		s.send(&wire.UpdateFunctionCodeInput{FunctionName: new("warm"), ZipFile: zipOf("warm")}).OK()
+		s.invoke("warm", "").OK(guest)
+	})
+}
+
+func TestThrottledEventsAllRun(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.addNode("n1", 2)
+		var runs atomic.Int64
+		s.run("one", func(c lambdatest.Call) ([]byte, error) {
+			runs.Add(1)
+			return sleeps(time.Second)(c)
+		})
+		s.send(&wire.PutFunctionConcurrencyInput{FunctionName: new("one"), ReservedConcurrentExecutions: new(int64(1))}).OK()
+		for range 30 {
+			s.invokeLater("one", "1")
+		}
+		time.Sleep(15 * time.Minute)
+		if got := runs.Load(); got != 30 {
+			t.Errorf("%d of 30 events have run", got)
+		}
+	})
+}

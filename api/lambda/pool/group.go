@@ -25,12 +25,13 @@ type group struct {
 	slots int // of each guest
 	hosts []*host
 
-	waiting  int           // calls
-	starting int           // guests
-	blocked  int           // of those, how many wait for capacity
-	changed  chan struct{} // closed and replaced when waiting calls should look again
-	failure  error         // of the last start that has failed
-	failures int           // counts those that were not for lack of capacity
+	waiting   int           // calls
+	starting  int           // guests
+	blocked   int           // of those, how many wait for capacity
+	launching int           // and how many are being launched or loaded
+	changed   chan struct{} // closed and replaced when waiting calls should look again
+	failure   error         // of the last start that has failed
+	failures  int           // counts those that were not for lack of capacity
 
 	retired bool
 	cold    bool // it has taken a guest, and no spare has been started since
@@ -47,6 +48,11 @@ type host struct {
 
 func (h *host) leaving() bool { return h.guest.Err() != nil || isClosed(h.guest.Outdated()) }
 
+// serves reports whether a guest of the group takes calls.
+func (g *group) serves() bool {
+	return slices.ContainsFunc(g.hosts, func(h *host) bool { return !h.leaving() })
+}
+
 func (g *group) broadcast() {
 	close(g.changed)
 	g.changed = make(chan struct{})
@@ -58,7 +64,7 @@ func (g *group) endIfUnused() {
 		switch {
 		case h.busy > 0:
 		case h.leaving():
-			h.guest.End("its node is drained, or its software is outdated")
+			h.guest.End("its node is drained, its software is outdated, or another function needs its quota")
 		case g.retired && g.waiting == 0:
 			h.guest.End("its function was changed or deleted")
 		}
@@ -95,7 +101,7 @@ func (p *Pool) grow(g *group) {
 		g.failure = err
 		g.failures++
 	}
-	if err != nil && slices.ContainsFunc(g.hosts, func(h *host) bool { return !h.leaving() }) {
+	if err != nil && g.serves() {
 		p.pause() // the waiting calls would try again at once
 	}
 	g.starting--
@@ -125,8 +131,8 @@ func (p *Pool) awaitCapacity(g *group, shortage error) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if cloud.FaultCode(shortage) == serviceguest.NoCapacity {
-		p.evict("")
-	} else if p.evict(g.Account) { // the quota is free at once
+		p.freeCapacity(g.Spec())
+	} else if p.freeQuota(g) { // that is free at once
 		return true
 	}
 	g.failure = shortage
@@ -138,7 +144,17 @@ func (p *Pool) awaitCapacity(g *group, shortage error) bool {
 }
 
 func (p *Pool) startHost(g *group) (_ *host, release func(), _ error) {
-	guest, err := p.obtain(g.Function)
+	spec := g.Spec()
+	p.mu.Lock()
+	spec.Extra = g.serves() || g.launching > 0
+	g.launching++
+	p.mu.Unlock()
+	defer func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		g.launching--
+	}()
+	guest, err := p.obtain(g.Function, spec)
 	if err != nil {
 		return nil, nil, err
 	}

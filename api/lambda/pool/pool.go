@@ -91,12 +91,12 @@ func (p *Pool) spawn(f func()) {
 	}
 }
 
-// Retire ends the guests of the matching versions once their calls have finished.
-func (p *Pool) Retire(matches func(arn string) bool) {
+// Retire ends the guests of the matching functions once their calls have finished.
+func (p *Pool) Retire(matches func(*Function) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, g := range p.groups {
-		if matches(g.ARN) {
+		if matches(g.Function) {
 			g.retired = true
 			g.endIfUnused()
 		}

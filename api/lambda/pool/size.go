@@ -24,7 +24,8 @@ func sizeFor(f *Function) (s serviceguest.Size, slots int) {
 	return s, min(maxSlots, (s.MemoryMiB-systemMiB)/f.MemoryMiB, (int(s.ScratchGiB)<<10-codeMiB)/f.TmpMiB)
 }
 
-func specFor(f *Function) serviceguest.Spec {
+// Spec returns that of the function's first guest.
+func (f *Function) Spec() serviceguest.Spec {
 	size, _ := sizeFor(f)
 	return serviceguest.Spec{Tenant: f.Account, Service: "lambda", Pack: f.Pack, Size: size, Network: f.Network}
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"eucad/api/lambda/worker"
@@ -71,9 +70,8 @@ func (p *Pool) await(ctx context.Context, f *Function) (*Lease, error) {
 		if l := p.take(g); l != nil {
 			return l, nil
 		}
-		serving := slices.ContainsFunc(g.hosts, func(h *host) bool { return !h.leaving() })
 		late := clock.Since(p.clock, since) > waitTime
-		if g.failures > failures && (!serving || late) || late && g.blocked > 0 && g.blocked == g.starting {
+		if g.failures > failures && (!g.serves() || late) || late && g.blocked > 0 && g.blocked == g.starting {
 			return nil, g.failure
 		}
 		for ; g.starting < maxStarting && g.starting*g.slots < g.waiting; g.starting++ {
@@ -88,6 +86,14 @@ func (p *Pool) await(ctx context.Context, f *Function) (*Lease, error) {
 		}
 		p.mu.Lock()
 	}
+}
+
+// Backlogged reports whether calls of a revision wait for a slot.
+func (p *Pool) Backlogged(arn, revision string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	g := p.groups[groupKey{arn, revision}]
+	return g != nil && g.waiting > 0
 }
 
 func (p *Pool) stopped() error {

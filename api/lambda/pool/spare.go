@@ -36,7 +36,8 @@ func (p *Pool) prepare(f *Function) {
 	}
 	s := &spare{ready: make(chan struct{}), taken: make(chan struct{})}
 	p.spares[key] = s
-	spec := specFor(f)
+	spec := f.Spec()
+	spec.Extra = true
 	p.spawn(func() { p.keepSpare(key, s, spec) })
 }
 
@@ -60,14 +61,10 @@ func (p *Pool) keepSpare(key spareKey, s *spare, spec serviceguest.Spec) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.spares[key] == s {
-		p.dropSpare(key, "it was a spare that no function needed")
-	}
-}
-
-// dropSpare ends a spare that is ready. p.mu is held.
-func (p *Pool) dropSpare(key spareKey, why string) {
-	if s := p.removeSpare(key); s.guest != nil {
-		s.guest.End(why)
+		p.removeSpare(key)
+		if guest != nil {
+			guest.End("it was a spare that no function needed")
+		}
 	}
 }
 
@@ -82,7 +79,7 @@ func (p *Pool) removeSpare(key spareKey) *spare {
 }
 
 // obtain returns a guest for a function. It waits for a spare that is still starting, which is ahead of a new guest.
-func (p *Pool) obtain(f *Function) (*serviceguest.Guest, error) {
+func (p *Pool) obtain(f *Function, spec serviceguest.Spec) (*serviceguest.Guest, error) {
 	if key, ok := spareFor(f); ok {
 		p.mu.Lock()
 		s := p.removeSpare(key)
@@ -93,32 +90,7 @@ func (p *Pool) obtain(f *Function) (*serviceguest.Guest, error) {
 			}
 		}
 	}
-	return p.keeper.Start(p.life, specFor(f))
-}
-
-// evict ends a spare or else the guest that has been idle longest, of one account or, for "", of any. It reports
-// whether there was one. p.mu is held.
-func (p *Pool) evict(account string) bool {
-	const why = "another function needed its capacity"
-	for key, s := range p.spares {
-		if (account == "" || key.account == account) && isClosed(s.ready) && s.guest != nil {
-			p.dropSpare(key, why)
-			return true
-		}
-	}
-	var oldest *host
-	for _, g := range p.groups {
-		for _, h := range g.hosts {
-			if (account == "" || g.Account == account) && h.busy == 0 && g.waiting == 0 && h.guest.Err() == nil &&
-				(oldest == nil || h.used.Before(oldest.used)) {
-				oldest = h
-			}
-		}
-	}
-	if oldest != nil {
-		oldest.guest.End(why)
-	}
-	return oldest != nil
+	return p.keeper.Start(p.life, spec)
 }
 
 func isClosed(c <-chan struct{}) bool {

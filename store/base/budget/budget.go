@@ -188,6 +188,13 @@ func Hold(ctx context.Context, bytes int64) error {
 	return nil
 }
 
+// ReleaseBody undoes Hold, for a handler that limits the bodies of its long calls itself.
+func ReleaseBody(ctx context.Context) {
+	if w := from(ctx); w != nil {
+		w.update(func() { w.add(0, -w.bodies) })
+	}
+}
+
 // Reserve waits until the current Work may use more memory, which it then has until it ends.
 func Reserve(ctx context.Context, bytes int64) error {
 	if w := from(ctx); w != nil && bytes > freeMemory {
