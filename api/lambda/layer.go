@@ -3,7 +3,6 @@ package lambda
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -126,15 +125,6 @@ func summarizeLayer(l *lambda.Layer) wire.LayerVersionsListItem {
 		CompatibleRuntimes: l.Runtimes, CompatibleArchitectures: l.Architectures}
 }
 
-func compatibleLayers(account, name string, runtime, architecture *string) *store.Selection[lambda.Layer] {
-	layers := lambda.SelectLayers(account, name)
-	layers.Keep(func(l *lambda.Layer) bool {
-		return (runtime == nil || slices.Contains(l.Runtimes, *runtime)) &&
-			(architecture == nil || slices.Contains(l.Architectures, *architecture))
-	})
-	return layers
-}
-
 func (s *server) listLayerVersions(
 	ctx context.Context, rx store.Rx, in *wire.ListLayerVersionsInput,
 ) (*wire.ListLayerVersionsOutput, error) {
@@ -142,15 +132,16 @@ func (s *server) listLayerVersions(
 	if err := checkOwn(ctx, a.Account, "list its layers"); err != nil {
 		return nil, err
 	}
-	page, err := service.PageFrom(ctx, rx, compatibleLayers(a.Account, strings.TrimPrefix(a.Resource, "layer:"),
-		in.CompatibleRuntime, in.CompatibleArchitecture))
+	page, err := service.PageFrom(ctx, rx, lambda.SelectLayers(a.Account, strings.TrimPrefix(a.Resource, "layer:"),
+		query.Val(in.CompatibleRuntime), query.Val(in.CompatibleArchitecture)))
 	return &wire.ListLayerVersionsOutput{LayerVersions: service.Convert(page, summarizeLayer)}, err
 }
 
 func (s *server) listLayers(
 	ctx context.Context, rx store.Rx, in *wire.ListLayersInput,
 ) (*wire.ListLayersOutput, error) {
-	layers := compatibleLayers(service.Account(ctx), "", in.CompatibleRuntime, in.CompatibleArchitecture)
+	layers := lambda.SelectLayers(service.Account(ctx), "", query.Val(in.CompatibleRuntime),
+		query.Val(in.CompatibleArchitecture))
 	page, err := service.Page(ctx, (*lambda.Layer).EndKey, func(after string, limit int) (all []lambda.Layer, _ error) {
 		for len(all) < limit {
 			newest, _, err := layers.Read(ctx, rx, after, 1)

@@ -22,6 +22,11 @@ CREATE TABLE lambda_alias (
 	body TEXT NOT NULL
 ) STRICT;
 CREATE INDEX lambda_alias_account ON lambda_alias (account_id, id);
+CREATE TABLE lambda_alias_term (
+	id TEXT NOT NULL REFERENCES lambda_alias (id) ON DELETE CASCADE, term TEXT NOT NULL,
+	owner TEXT NOT NULL, sort_key TEXT NOT NULL, PRIMARY KEY (id, term)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX lambda_alias_term_lookup ON lambda_alias_term (owner, term, sort_key);
 
 -- sort_key orders the versions by layer, and then from the newest.
 CREATE TABLE lambda_layer (
@@ -31,6 +36,11 @@ CREATE TABLE lambda_layer (
 	body TEXT NOT NULL
 ) STRICT;
 CREATE INDEX lambda_layer_account ON lambda_layer (account_id, sort_key);
+CREATE TABLE lambda_layer_term (
+	id TEXT NOT NULL REFERENCES lambda_layer (id) ON DELETE CASCADE, term TEXT NOT NULL,
+	owner TEXT NOT NULL, sort_key TEXT NOT NULL, PRIMARY KEY (id, term)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX lambda_layer_term_lookup ON lambda_layer_term (owner, term, sort_key);
 
 -- The last version number of a function or a layer.
 CREATE TABLE lambda_counter (

@@ -74,6 +74,9 @@ func TestLayersOutliveTheirOwners(t *testing.T) {
 			own) {
 			t.Errorf("ListLayers has an older version: %s", got)
 		}
+		s.send(&wire.ListLayerVersionsInput{LayerName: new("own"), CompatibleRuntime: new("nodejs26.x")}).OK(own, large)
+		s.send(&wire.ListLayersInput{CompatibleRuntime: new("nodejs26.x"), CompatibleArchitecture: new("arm64")}).
+			OK(`"Layers":[]`)
 		in := s.newFunction("f")
 		in.Layers = []string{own, large}
 		s.send(in).Fails(invalid, "Two different versions")

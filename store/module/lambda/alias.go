@@ -19,14 +19,17 @@ type Alias struct {
 }
 
 // Aliases is the table of aliases, by their qualified ARNs.
-var Aliases = store.NewTable(
+var Aliases = store.WithTerms(store.NewTable(
 	store.Noun{Kind: "lambda_alias", NotForHosts: notForHosts, NotLimited: byRecords},
 	func(a *Alias) (id, account string) { return a.ARN, a.AccountID },
-)
+), func(a *Alias) (key string, terms []string) {
+	return a.ARN, []string{a.VersionARN(a.Version), a.VersionARN(cmp.Or(a.Other, a.Version))}
+})
 
 // AliasesOf selects the aliases that send calls to a version of a function.
 func AliasesOf(f *Function, version string) *store.Selection[Alias] {
 	s := Parts(Aliases, f)
+	s.HasTerm(f.ARN + ":" + version)
 	s.Keep(func(a *Alias) bool { return a.Version == version || a.Other == version })
 	return s
 }

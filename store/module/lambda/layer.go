@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"eucad/store"
@@ -23,19 +24,30 @@ type Layer struct {
 }
 
 // Layers is the table of layers' versions, by ARN. Write it with Publish and Delete.
-var Layers = store.NewTable(
+var Layers = store.WithTerms(store.NewTable(
 	store.Noun{Kind: "lambda_layer", NotForHosts: notForHosts, NotLimited: byRecords},
 	func(l *Layer) (id, account string) { return l.ARN, l.AccountID },
-	store.Column[Layer]{Name: "sort_key", Value: func(l *Layer) any {
-		return fmt.Sprintf("%s:%010d", l.Name, math.MaxInt32-l.Number)
-	}},
-)
+	store.Column[Layer]{Name: "sort_key", Value: func(l *Layer) any { return l.sortKey() }},
+), func(l *Layer) (key string, terms []string) {
+	return l.sortKey(), slices.Concat(l.Runtimes, l.Architectures)
+})
 
-// SelectLayers selects the versions of a layer, or of all for "". The newest of each comes first.
-func SelectLayers(account, name string) *store.Selection[Layer] {
+func (l *Layer) sortKey() string { return fmt.Sprintf("%s:%010d", l.Name, math.MaxInt32-l.Number) }
+
+// SelectLayers selects the versions of a layer that are compatible with a runtime and an architecture. "" stands for
+// any. The newest of each layer comes first.
+func SelectLayers(account, name, runtime, architecture string) *store.Selection[Layer] {
 	s := store.Select(Layers, account, "sort_key")
 	if name != "" {
 		s.KeyPrefix(name + ":")
+	}
+	if runtime != "" {
+		s.HasTerm(runtime)
+		s.Keep(func(l *Layer) bool { return slices.Contains(l.Runtimes, runtime) })
+	}
+	if architecture != "" {
+		s.HasTerm(architecture)
+		s.Keep(func(l *Layer) bool { return slices.Contains(l.Architectures, architecture) })
 	}
 	return s
 }
