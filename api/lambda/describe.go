@@ -129,8 +129,8 @@ func (s *server) pageOfVersions(
 func (s *server) getCodeSigningConfig(
 	ctx context.Context, rx store.Rx, in *wire.GetFunctionCodeSigningConfigInput,
 ) (*wire.GetFunctionCodeSigningConfigOutput, error) {
-	t, err := s.useFunction(ctx, rx, "GetFunctionCodeSigningConfig", in.FunctionName)
-	return &wire.GetFunctionCodeSigningConfigOutput{FunctionName: &t.name}, err
+	_, err := s.useFunction(ctx, rx, "GetFunctionCodeSigningConfig", in.FunctionName)
+	return &wire.GetFunctionCodeSigningConfigOutput{}, err
 }
 
 func (s *server) getRuntimeManagement(

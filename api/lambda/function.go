@@ -107,18 +107,24 @@ func (s *server) createFunction(ctx context.Context, tx store.Tx, c *creation) (
 func (s *server) deleteFunction(
 	ctx context.Context, tx store.Tx, in *wire.DeleteFunctionInput,
 ) (*wire.DeleteFunctionOutput, error) {
-	t, err := s.use(ctx, tx.Rx, "DeleteFunction", in.FunctionName, in.Qualifier)
+	r, err := s.parseName(ctx, *in.FunctionName, query.Val(in.Qualifier))
+	if err != nil {
+		return nil, err
+	}
+	t, err := open(ctx, tx.Rx, "DeleteFunction", r)
 	switch {
 	case err != nil && (!isMissing(err) || t.qualifier == ""):
 	case t.qualifier == "":
 		err = t.function.Delete(ctx, tx)
 	case t.qualifier == lambda.Latest:
 		err = invalid("$LATEST version cannot be deleted without deleting the function.")
+	case t.function.ARN == "":
+		err = noFunction(t.functionARN)
 	case !isVersion(t.qualifier):
 		err = invalid("Deletion of aliases is not currently supported.")
 	case err == nil:
 		err = deleteVersion(ctx, tx, t)
-	case t.function.ARN != "": // the version is gone already
+	default: // the version is gone already
 		err = nil
 	}
 	if err == nil {

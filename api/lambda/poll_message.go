@@ -32,10 +32,8 @@ func newMessage(m *sqs.Message, queueARN, region string) message {
 	}
 	record := members{"messageId": m.MessageId, "receiptHandle": m.ReceiptHandle, "body": m.Body,
 		"attributes": m.Attributes, "messageAttributes": attributes, "md5OfBody": m.MD5OfBody,
-		"eventSource": "aws:sqs", "eventSourceARN": queueARN, "awsRegion": region}
-	if m.MD5OfMessageAttributes != nil {
-		record["md5OfMessageAttributes"] = m.MD5OfMessageAttributes
-	}
+		"md5OfMessageAttributes": m.MD5OfMessageAttributes, "eventSource": "aws:sqs", "eventSourceARN": queueARN,
+		"awsRegion": region}
 	return message{*m.MessageId, *m.ReceiptHandle, m.Attributes["MessageGroupId"], m.Attributes["AWSTraceHeader"],
 		messaging.JSON(record)}
 }

@@ -20,16 +20,15 @@ const defaultRoute = "$default"
 
 func (x *urlRequest) event(body []byte) []byte {
 	r, cookies := x.r, cookiesOf(x.r)
-	rawPath := cmp.Or(strings.TrimPrefix(r.URL.EscapedPath(), x.at.prefix), "/")
 	request := map[string]any{"accountId": cmp.Or(x.Account, "anonymous"), "apiId": x.at.id, "domainName": r.Host,
 		"domainPrefix": x.at.id, "requestId": x.ID, "routeKey": defaultRoute, "stage": defaultRoute,
 		"time": x.arrived.UTC().Format("02/Jan/2006:15:04:05 -0700"), "timeEpoch": x.arrived.UnixMilli(),
-		"http": map[string]string{"method": r.Method, "path": cmp.Or(strings.TrimPrefix(r.URL.Path, x.at.prefix), "/"),
-			"protocol": r.Proto, "sourceIp": x.RemoteAddr, "userAgent": r.UserAgent()}}
+		"http": map[string]string{"method": r.Method, "path": x.ownPath(r.URL.Path), "protocol": r.Proto,
+			"sourceIp": x.RemoteAddr, "userAgent": r.UserAgent()}}
 	if x.Account != "" {
 		request["authorizer"] = authorizerOf(&x.Request)
 	}
-	event := map[string]any{"version": "2.0", "routeKey": defaultRoute, "rawPath": rawPath,
+	event := map[string]any{"version": "2.0", "routeKey": defaultRoute, "rawPath": x.ownPath(r.URL.EscapedPath()),
 		"rawQueryString": r.URL.RawQuery, "headers": x.eventHeaders(cookies), "requestContext": request}
 	if len(cookies) > 0 {
 		event["cookies"] = cookies
@@ -44,6 +43,16 @@ func (x *urlRequest) event(body []byte) []byte {
 		event["body"] = text
 	}
 	return httpevent.Marshal(event)
+}
+
+// ownPath removes the address's prefix. A function's URL ends in a slash, and callers often append "/path". Clients
+// drop the second slash at the start of a path, but cannot do so after a prefix.
+func (x *urlRequest) ownPath(path string) string {
+	path = strings.TrimPrefix(path, x.at.prefix)
+	if x.at.prefix != "" && strings.HasPrefix(path, "//") {
+		return path[1:]
+	}
+	return cmp.Or(path, "/")
 }
 
 func authorizerOf(signed *query.Request) map[string]any {
@@ -108,7 +117,9 @@ func parseResponse(result []byte) (r urlResponse, err error) {
 	case kind == '"':
 		return jsonResponse(http.StatusOK, []byte(other)), nil
 	case object.StatusCode == nil:
-		return jsonResponse(http.StatusOK, result), nil
+		body := jsontext.Value(result).Clone()
+		err = body.Compact() // as on AWS
+		return jsonResponse(http.StatusOK, body), err
 	}
 	var described httpevent.Response
 	if err := httpevent.Parse(result, &described); err != nil {

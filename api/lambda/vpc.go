@@ -20,15 +20,15 @@ func (s *server) findVPC(ctx context.Context, in *wire.VpcConfig) (*lambda.VPC, 
 	case len(in.SubnetIds) == 0 || len(in.SecurityGroupIds) == 0:
 		return nil, invalid("SubnetIds and SecurityIds must coexist or be both empty list.")
 	}
-	subnets, err := service.Call[ec2.DescribeSubnetsOutput](ctx, s.Client,
-		&ec2.DescribeSubnetsInput{SubnetIds: in.SubnetIds}, "")
-	if err != nil {
-		return nil, explain("EC2", "DescribeSubnets", err)
-	}
 	groups, err := service.Call[ec2.DescribeSecurityGroupsOutput](ctx, s.Client,
 		&ec2.DescribeSecurityGroupsInput{GroupIds: in.SecurityGroupIds}, "")
 	if err != nil {
 		return nil, explain("EC2", "DescribeSecurityGroups", err)
+	}
+	subnets, err := service.Call[ec2.DescribeSubnetsOutput](ctx, s.Client,
+		&ec2.DescribeSubnetsInput{SubnetIds: in.SubnetIds}, "")
+	if err != nil {
+		return nil, explain("EC2", "DescribeSubnets", err)
 	}
 	id := *subnets.Subnets[0].VpcId
 	if slices.ContainsFunc(subnets.Subnets, func(s ec2.Subnet) bool { return *s.VpcId != id }) ||

@@ -45,6 +45,8 @@ func TestQueueBatches(t *testing.T) {
 		f.wantCall(`"body":"one","eventSource":"aws:sqs","eventSourceARN":"`+q, `"ApproximateReceiveCount":"1"`,
 			`"md5OfBody":"f97c5d29941bfb1b2fdab0874906ab82"`, `"awsRegion":"test-1"`, `"receiptHandle":"`,
 			`{"b":{"binaryListValues":[],"binaryValue":"AQ==","dataType":"Binary","stringListValues":[]}}`)
+		s.push(q, "two")
+		f.wantCall(`"md5OfMessageAttributes":null,"messageAttributes":{}`)
 		s.wantBacklog(q, 0)
 
 		answer.Store("")

@@ -74,8 +74,13 @@ func TestFunctionsVersionsAndAliases(t *testing.T) {
 		s.send(alias).OK(`{"2":0.5}`)
 		s.wantCode("f:live", zipOf("f"))
 		s.send(&wire.DeleteFunctionInput{FunctionName: new("f:2")}).Fails(conflict, "[live]")
+		s.send(&wire.DeleteFunctionInput{FunctionName: new("f:other")}).Fails(invalid, "aliases")
+		s.send(&wire.DeleteFunctionInput{FunctionName: new("absent:$LATEST")}).Fails(invalid, "$LATEST")
+		s.send(&wire.DeleteFunctionInput{FunctionName: new("absent:live")}).Fails(notFound, `function:absent"`)
+		s.send(&wire.ListAliasesInput{FunctionName: f, FunctionVersion: new("2")}).OK(`"Name":"live"`)
 		s.send(&wire.UpdateAliasInput{FunctionName: f, Name: alias.Name,
 			RoutingConfig: &wire.AliasRoutingConfiguration{}}).OK()
+		s.send(&wire.ListAliasesInput{FunctionName: f, FunctionVersion: new("2")}).OK(`"Aliases":[]`)
 		if got := s.send(&wire.DeleteFunctionInput{FunctionName: new("f:2")}).Status; got != http.StatusNoContent {
 			t.Errorf("DeleteFunction = %d", got)
 		}
@@ -176,6 +181,7 @@ func TestRefusals(t *testing.T) {
 		s.send(in).Fails(invalid, "CreateNetworkInterface on EC2")
 		s.attach("AWSLambdaVPCAccessExecutionRole")
 		s.send(in).OK(`"VpcId":"` + vpc)
+		wantMatch(s.t, s.send(&wire.GetFunctionCodeSigningConfigInput{FunctionName: in.FunctionName}).OK().Body, `^{}`)
 
 		call := func(kind, payload string) *servicetest.Response {
 			return s.send(&wire.InvokeInput{FunctionName: in.FunctionName, InvocationType: &kind, Payload: []byte(payload)})

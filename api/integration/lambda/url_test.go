@@ -104,13 +104,13 @@ func TestURLFormat(t *testing.T) {
 			`"queryStringParameters":{"k":"1,2;"},"rawPath":"/a%2Fb","rawQueryString":"k=1&k=%32;",`+
 			`"requestContext":{"accountId":"anonymous","apiId":"`+w.id+`",.*"method":"POST","path":"/a/b",.*`+
 			`"routeKey":"\$default","version":"2.0"}$`)
-		w.do("PUT", w.url, strings.NewReader("{}"), "Content-Type", "application/json; charset=utf-8")
+		w.do("PUT", w.url+"/", strings.NewReader("{}"), "Content-Type", "application/json; charset=utf-8")
 		wantMatch(t, w.event, `"body":"{}"`, `"isBase64Encoded":false`, `"rawPath":"/"`, `!cookies|queryStringParameters`)
 
 		const failed = `(?s)^502 .*\nInternal Server Error$`
 		var want string
 		for w.result, want = range map[string]string{
-			`{"body": 1}`: `(?s)^200 .*\n{"body": 1}$`,
+			`{"body": 1}`: `(?s)^200 .*\n{"body":1}$`,
 			`null`:        `(?s)^200 .*\nnull$`,
 			`{"statusCode": 404, "headers": {"content-type": "a/b", "content-length": 7}, "body": "aGk=",
 				"isBase64Encoded": true}`: `(?s)^404 .*Length: 2\n.*Type: a/b\n.*\nhi$`,
