@@ -37,8 +37,12 @@ func (s *site) call(c *servicetest.Client, action string, parameters map[string]
 	if api.Protocol == "rest-xml" {
 		return c.RESTXML(api.Model, in)
 	}
-	method, target, _, body := api.EncodeRESTJSON(in)
-	return c.REST(api.Name, method, target.RequestURI(), string(body))
+	method, target, header, body := api.EncodeRESTJSON(in)
+	var pairs []string
+	for name := range header {
+		pairs = append(pairs, name, header.Get(name))
+	}
+	return c.REST(api.Name, method, target.RequestURI(), string(body), pairs...)
 }
 
 // flatten appends the names and values of the Query protocol.
