@@ -29,25 +29,28 @@ type mishapRun struct {
 	// What must not be lost. Messages and log events have the retention that is left of them, at least.
 	volumes map[string]bool
 	texts   map[string]time.Duration
+	mishapFunction
 
 	backup       string
 	savedVolumes map[string]bool
+	savedCode    string
 }
 
-// TestMishaps lets outages, clock jumps, restores, suspensions and full databases strike groups, alarms, stacks, queues
-// and logs in a random order. Data that no client asked to delete, and whose retention has not run out, must stay
-// readable or restorable. EUCAD_SEED sets the first seed.
+// TestMishaps lets outages, clock jumps, restores, suspensions and full databases strike groups, alarms, stacks, queues,
+// logs and functions in a random order. Data that no client asked to delete, and whose retention has not run out, must
+// stay readable or restorable. EUCAD_SEED sets the first seed.
 func TestMishaps(t *testing.T) {
 	t.Parallel()
 	first, _ := strconv.ParseUint(os.Getenv("EUCAD_SEED"), 10, 64)
 	for n := range tier.Size[uint64](1, 8, 100) {
 		seed := cmp.Or(first, 1) + n
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			r := &mishapRun{random: rand.New(rand.NewPCG(seed, 0)), on: map[string]bool{}, volumes: map[string]bool{},
+				texts: map[string]time.Duration{}}
 			simulateMishaps(t, func(s *mishapSite) {
-				r := &mishapRun{mishapSite: s, random: rand.New(rand.NewPCG(seed, 0)), on: map[string]bool{},
-					volumes: map[string]bool{}, texts: map[string]time.Duration{}}
+				r.mishapSite = s
 				r.run(tier.Size(1, 2, 4))
-			}, lossy)
+			}, lossy, r.runFunctions)
 		})
 	}
 }
@@ -84,6 +87,7 @@ func (r *mishapRun) mishaps() []mishap {
 		{name: "backup", strike: r.save},
 		{name: "restore", strike: func() {
 			r.restore(r.backup)
+			r.code = r.savedCode
 			r.volumes = maps.Clone(r.savedVolumes) // newer ones are orphans, which the operator can adopt
 			if !r.on["suspension"] {
 				r.operator("POST /accounts/first/resume") // in case the backup has one
@@ -96,7 +100,9 @@ func (r *mishapRun) mishaps() []mishap {
 	}
 }
 
-func (r *mishapRun) save() { r.backup, r.savedVolumes = r.backUp(), maps.Clone(r.volumes) }
+func (r *mishapRun) save() {
+	r.backup, r.savedVolumes, r.savedCode = r.backUp(), maps.Clone(r.volumes), r.code
+}
 
 func (r *mishapRun) run(rounds int) {
 	r.create(3, "")
@@ -104,6 +110,7 @@ func (r *mishapRun) run(rounds int) {
 	r.change(terminationHook)
 	r.queue = r.addQueueWithRetention(mishapRetention)
 	r.addLog()
+	r.addFunction()
 	r.check()
 	r.scale(2)
 	r.work()
@@ -135,6 +142,7 @@ func (r *mishapRun) step(m mishap) {
 	if wait(rest); r.on["suspension"] || r.on["hold"] {
 		began = began.Add(rest)
 	}
+	r.forgetOldCalls()
 	if !r.on["suspension"] {
 		r.work()
 	}
@@ -156,6 +164,7 @@ func (r *mishapRun) work() {
 	if r.writeLog("event-"+name, day-mishapRetention).Code() == "" {
 		r.texts["event-"+name] = mishapRetention
 	}
+	r.useFunction(name)
 	switch r.random.IntN(4) {
 	case 0:
 		r.scale(1 + r.random.IntN(4))
@@ -191,6 +200,7 @@ func (r *mishapRun) check() {
 			r.t.Fatalf("the volume %s is neither usable nor in the Recycle Bin", id)
 		}
 	}
+	r.checkCode()
 	found = r.readLog().Body
 	for batch := "<Body>"; strings.Contains(batch, "<Body>"); found += batch {
 		batch = r.do("sqs:ReceiveMessage MaxNumberOfMessages=10 VisibilityTimeout=5 WaitTimeSeconds=1" + r.queue).OK().Body
@@ -221,6 +231,7 @@ func (r *mishapRun) checkRecovery() {
 			r.t.Errorf("the volume %s is lost", id)
 		}
 	}
+	r.checkCalls()
 	r.t.Logf("%d volumes were watched, and %d restored from the bin", len(r.volumes), len(binned))
 	if problems, err := schema.Check(r.t.Context(), r.StoreFile()); err != nil || len(problems) > 0 {
 		r.t.Errorf("eucad check: %v, %v", problems, err)
