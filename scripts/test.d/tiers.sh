@@ -86,7 +86,10 @@ tier_tools() {
 	(cd scripts/genwire && timed "testing the generator of wire types" go_test genwire .) # a module of its own
 }
 
-tier_recovery() { timed "testing backups and restores" go_test recovery -skip '^TestBytes$' "${recovery_packages[@]}"; }
+tier_recovery() {
+	timed "testing backups and restores" go_test recovery -skip '^TestBytes$' "${recovery_packages[@]}"
+	timed "testing the services' restores" run_required recovery
+}
 
 # These take minutes each under the race detector, which only slowrace gives them.
 slow_race_packages=(./api/integration/application

@@ -18,6 +18,7 @@ type Tier string
 
 // The tiers that a test can require. scripts/test relies on each value being its name in lower case.
 const (
+	Recovery Tier = "recovery"
 	Postgres Tier = "postgres"
 	Guests   Tier = "guests"
 	Smoke    Tier = "smoke" // the tests of Guests that CI runs
@@ -61,7 +62,7 @@ func NeedsPostgres(t testing.TB) {
 
 // Full reports whether tests use their full size, as they do in the long tiers.
 func Full() bool {
-	short := []Tier{"", "default", "lint", "tools", "recovery", "race", "browser", Postgres, Guests, Smoke}
+	short := []Tier{"", "default", "lint", "tools", "race", "browser", Recovery, Postgres, Guests, Smoke}
 	return Exhaustive() || !slices.Contains(short, current())
 }
 
