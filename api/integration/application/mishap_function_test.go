@@ -43,10 +43,11 @@ func zipWith(name string) (archive, member string) {
 
 func (r *mishapRun) addFunction() {
 	role := r.do("iam:CreateRole RoleName=f", "AssumeRolePolicyDocument", servicetest.Policy(
-		`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}`)).OK().Field("Arn")
+		`"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}`)).OK()
 	archive, member := zipWith("first")
 	r.Root.REST("lambda", http.MethodPost, "/2015-03-31/functions", fmt.Sprintf(
-		`{"FunctionName": "f", "Runtime": "python3.13", "Handler": "a.b", "Role": %q, "Code": %s}`, role, member)).OK()
+		`{"FunctionName": "f", "Runtime": "python3.13", "Handler": "a.b", "Role": %q, "Code": %s}`,
+		role.Field("Arn"), member)).OK()
 	r.code = archive
 }
 

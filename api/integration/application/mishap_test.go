@@ -36,9 +36,9 @@ type mishapRun struct {
 	savedCode    string
 }
 
-// TestMishaps lets outages, clock jumps, restores, suspensions and full databases strike groups, alarms, stacks, queues,
-// logs and functions in a random order. Data that no client asked to delete, and whose retention has not run out, must
-// stay readable or restorable. EUCAD_SEED sets the first seed.
+// TestMishaps lets outages, clock jumps, restores, suspensions and full databases strike groups, alarms, stacks,
+// queues, logs and functions in a random order. Data that no client asked to delete, and whose retention has not run
+// out, must stay readable or restorable. EUCAD_SEED sets the first seed.
 func TestMishaps(t *testing.T) {
 	t.Parallel()
 	first, _ := strconv.ParseUint(os.Getenv("EUCAD_SEED"), 10, 64)
