@@ -64,15 +64,6 @@ func (r *mishapRun) useFunction(name string) {
 	}
 }
 
-// forgetOldCalls excuses those beyond their maximum age, which follows the cloud's clock also during a mishap.
-func (r *mishapRun) forgetOldCalls() {
-	for payload, made := range r.waiting.Range {
-		if r.now().Sub(made.(time.Time)) > 6*time.Hour {
-			r.waiting.Delete(payload)
-		}
-	}
-}
-
 func (r *mishapRun) checkCode() {
 	w, link := httptest.NewRecorder(), r.Root.REST("lambda", http.MethodGet, functionPath, "").OK().Field("Location")
 	r.API().ServeHTTP(w, httptest.NewRequestWithContext(r.t.Context(), http.MethodGet, link, nil))

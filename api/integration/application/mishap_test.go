@@ -142,7 +142,6 @@ func (r *mishapRun) step(m mishap) {
 	if wait(rest); r.on["suspension"] || r.on["hold"] {
 		began = began.Add(rest)
 	}
-	r.forgetOldCalls()
 	if !r.on["suspension"] {
 		r.work()
 	}
