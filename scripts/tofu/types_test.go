@@ -27,7 +27,7 @@ var resourceTypes = map[string]resourceType{
 	"aws_lambda_function_event_invoke_config": {actions: "PutFunctionEventInvokeConfig"},
 	"aws_lambda_function_recursion_config":    {actions: "PutFunctionRecursionConfig", importID: "{function_name}"},
 	"aws_lambda_function_url":                 {actions: "CreateFunctionUrlConfig"},
-	"aws_lambda_layer_version":                {importID: notImportable}, // an import lacks filename, which forces a replacement
+	"aws_lambda_layer_version":                {importID: notImportable}, // without filename, it is replaced
 	"aws_lambda_layer_version_permission":     {},
 	"aws_lambda_permission":                   {importID: "{function_name}/{statement_id}"},
 
