@@ -12,7 +12,17 @@ type executions struct {
 	byFunction map[string]int64
 	unreserved map[string]int64 // by account
 	bytes      map[string]int64 // of payloads, by account, and in all for ""
+
+	freed map[string]chan struct{} // see inUse; by the ARN of a function with a reservation, or else by account
 }
+
+// inUse is the throttling of a call because other calls have all concurrency. The end of each wakes one receiver.
+type inUse struct {
+	error
+	freed <-chan struct{}
+}
+
+func (e inUse) Unwrap() error { return e.error }
 
 // Payloads stay in memory during their calls. Beyond assuredPayloads, accounts share allPayloads.
 const (
@@ -26,16 +36,19 @@ func (s *server) admit(called *snapshot, size int64) (leave func(), _ error) {
 	f, e := &called.function, &s.executions
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	shared := int64(1)
+	key, counts, limit, name, shared := f.AccountID, e.unreserved, called.unreserved, "account's", int64(1)
+	if f.Reserved != nil {
+		key, counts, limit, name, shared = f.ARN, e.byFunction, *f.Reserved, "function's reserved", 0
+	}
 	switch own := e.bytes[f.AccountID] + size; {
 	case own > accountPayloads || own > assuredPayloads && e.bytes[""]+size > allPayloads:
 		return nil, s.throttle(called, &cloud.Fault{Msg: "Rate Exceeded. Too many calls with large payloads are running."})
-	case f.Reserved != nil && e.byFunction[f.ARN] >= *f.Reserved:
-		return nil, s.throttle(called, &cloud.Fault{Msg: "Rate Exceeded. The function's reserved concurrency is in use."})
-	case f.Reserved != nil:
-		shared = 0
-	case e.unreserved[f.AccountID] >= called.unreserved:
-		return nil, s.throttle(called, &cloud.Fault{Msg: "Rate Exceeded. The account's concurrency is in use."})
+	case counts[key] >= limit:
+		if e.freed[key] == nil && counts[key] > 0 {
+			e.freed[key] = make(chan struct{}, 1) // for a call that ends before the receiver waits
+		}
+		why := &cloud.Fault{Msg: "Rate Exceeded. The " + name + " concurrency is in use."}
+		return nil, inUse{s.throttle(called, why), e.freed[key]}
 	}
 	change := func(by int64) {
 		adjust(e.byFunction, f.ARN, by)
@@ -49,6 +62,13 @@ func (s *server) admit(called *snapshot, size int64) (leave func(), _ error) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		change(-1)
+		select {
+		case e.freed[key] <- struct{}{}:
+		default:
+		}
+		if counts[key] == 0 && len(e.freed[key]) > 0 { // nobody waits
+			delete(e.freed, key)
+		}
 	}, nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"eucad/api/query"
 	"eucad/store"
 	"eucad/store/base/backoff"
+	"eucad/store/base/budget"
 	"eucad/store/cloud"
 	"eucad/store/module/deletion"
 	"eucad/store/module/lambda"
@@ -30,6 +31,9 @@ const (
 	retryDelay      = time.Minute // times the number of failures
 	maxThrottleWait = 5 * time.Minute
 )
+
+// turnTime is how long an event waits for concurrency before it leaves its lane's worker to the account's other lanes.
+const turnTime = 10 * time.Second
 
 // An event is the Note of an asynchronous call.
 type event struct {
@@ -126,8 +130,28 @@ func (s *server) readAttempt(ctx context.Context, d *delivery.Delivery, e event)
 	})
 }
 
-// runEvent is the Sender of events. Only the function's own failures use up its retries.
+// runEvent is the Sender of events. One that lacks concurrency waits for the end of a call, so that a backlog keeps its
+// function busy.
 func (s *server) runEvent(ctx context.Context, d *delivery.Delivery) error {
+	turn, cancel := s.DB.Clock().WithTimeout(ctx, turnTime)
+	defer cancel()
+	for {
+		err := s.tryEvent(ctx, d)
+		full, ok := errors.AsType[inUse](err)
+		if !ok {
+			return err
+		}
+		budget.Idle(ctx)
+		select {
+		case <-full.freed:
+		case <-turn.Done():
+			return delivery.RetryAfter(time.Second, full.error)
+		}
+	}
+}
+
+// tryEvent makes one attempt. Only the function's own failures use up its retries.
+func (s *server) tryEvent(ctx context.Context, d *delivery.Delivery) error {
 	var e event
 	if err := json.Unmarshal(d.Note, &e); err != nil {
 		return delivery.Permanent(err)
@@ -149,7 +173,9 @@ func (s *server) runEvent(ctx context.Context, d *delivery.Delivery) error {
 	s.lanes.note(d.Target, 1)
 	defer s.lanes.note(d.Target, -1)
 	out, err := s.run(ctx, a.call)
-	switch {
+	switch _, full := errors.AsType[inUse](err); {
+	case full:
+		return err
 	case cloud.FaultCode(err) == recursiveInvocation:
 		return s.finish(ctx, a, "RecursiveInvocationDetected", nil)
 	case err != nil:

@@ -113,6 +113,7 @@ func New(o Options) service.Service {
 	s := &server{Options: o, code: o.Objects.Folder(lambda.Folder), logs: newLogBuffer(o.Deps)}
 	s.executions.byFunction, s.executions.unreserved = map[string]int64{}, map[string]int64{}
 	s.executions.bytes, s.lanes.busy = map[string]int64{}, map[string]int64{}
+	s.executions.freed = map[string]chan struct{}{}
 	o.HTTP.s = s
 	o.Deliveries.Register(eventKind, s.runEvent)
 	o.Deliveries.Register(busKind, s.sendToBus)

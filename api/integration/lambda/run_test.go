@@ -375,7 +375,7 @@ func TestThrottledEventsAllRun(t *testing.T) {
 		for range 30 {
 			s.invokeLater("one", "1")
 		}
-		time.Sleep(15 * time.Minute)
+		time.Sleep(45 * time.Second) // little more than their own time
 		if got := runs.Load(); got != 30 {
 			t.Errorf("%d of 30 events have run", got)
 		}
