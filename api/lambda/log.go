@@ -58,6 +58,9 @@ func (l *callLog) write(text string, stored bool) {
 
 // end writes AWS's last lines, and returns the duration that is billed.
 func (l *callLog) end(r *worker.Result) (billed time.Duration) {
+	if r.Crash != "" {
+		l.write(fmt.Sprintf("RequestId: %s Error: %.1000s", l.requestID, r.Crash), true)
+	}
 	billed = (r.Duration + r.Init).Truncate(time.Millisecond) + time.Millisecond
 	if l.JSONLogs != nil {
 		l.reportInJSON(r, billed)

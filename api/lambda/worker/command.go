@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -121,6 +122,15 @@ func environ(env map[string]string) (list []string) {
 type entrypointError string
 
 func (e entrypointError) Error() string { return string(e) }
+
+// explainExec adds the cause of an error that the kernel gives for the program, but means for its interpreter.
+func explainExec(e *fs.PathError) entrypointError {
+	if _, err := os.Stat(e.Path); err == nil && errors.Is(e, fs.ErrNotExist) {
+		return entrypointError(e.Path + " needs an interpreter or loader that does not exist. A script must not have " +
+			"Windows line endings.")
+	}
+	return entrypointError(e.Error())
+}
 
 func (w *Worker) arguments(c *code) (args []string, err error) {
 	switch languageOf(c.Runtime) {

@@ -157,4 +157,5 @@ func (r *run) explainExit(e Exit, limit time.Duration) {
 
 func (r *run) fail(kind, message string) {
 	r.result.Payload, r.result.Failed = failure(kind, "RequestId: "+r.RequestID+" Error: "+message).payload, true
+	r.result.Crash = kind + ": " + message
 }

@@ -89,7 +89,7 @@ func (w *Worker) start(c *code, env map[string]string) (*process, error) {
 		l.Close()
 		r.Close()
 		if e, ok := errors.AsType[*fs.PathError](err); ok && e.Op == "fork/exec" {
-			return nil, entrypointError(e.Error())
+			return nil, explainExec(e)
 		}
 		return nil, err
 	}

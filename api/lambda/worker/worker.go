@@ -44,6 +44,7 @@ type Result struct {
 	Payload        []byte `json:"-"`
 	Failed         bool   // FunctionError is Unhandled, and Payload is AWS's JSON error
 	TimedOut       bool
+	Crash          string        `json:",omitempty"` // the type and message of a failure that the runtime could not log
 	Duration, Init time.Duration // Init is 0 for a warm call
 	MaxMemoryMiB   int
 }

@@ -216,6 +216,14 @@ func TestInitErrors(t *testing.T) {
 	}
 }
 
+func TestBootstrapWithWindowsLineEndings(t *testing.T) {
+	t.Parallel()
+	r := load(t, hostShell, []string{"bootstrap", "#!/bin/sh\r\n"}).want("", `!.*Windows line endings.*`, "")
+	if !strings.HasPrefix(r.Crash, "Runtime.InvalidEntrypoint: ") {
+		t.Errorf("the line for the log = %q", r.Crash)
+	}
+}
+
 // This runtime is in a layer, and exits after each call.
 func TestProvided(t *testing.T) {
 	t.Parallel()
