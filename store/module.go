@@ -102,8 +102,8 @@ type Module struct {
 type Files struct {
 	Folder string
 
-	// Needed returns the names of the files that the rows of an account need, or those of all accounts for "".
-	Needed func(ctx context.Context, rx Rx, account string) ([]string, error)
+	// Needed returns the names of the files that rows need. See also FileOwner.
+	Needed func(ctx context.Context, rx Rx) ([]string, error)
 }
 
 // AnyTable is a *Table of any row type.

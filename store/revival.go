@@ -159,8 +159,12 @@ func (v *Revival) Notes(items []Item) (notes []string) {
 // CheckAbsent returns a Fault if the item's ID is in use, or its owner has another of that name.
 func (v *Revival) CheckAbsent(ctx context.Context, rx Rx) error {
 	t := v.Table.untyped()
+	cond, args := "id = ?", []any{v.ID}
+	if !v.Numbered {
+		cond, args = cond+" OR account_id = ? AND body ->> 'Name' = ?", append(args, v.Owner, v.Name)
+	}
 	out, rows := t.newList()
-	err := t.rows(ctx, rx, out, t.where("id = ? OR account_id = ? AND body ->> 'Name' = ?"), v.ID, v.Owner, v.Name)
+	err := t.rows(ctx, rx, out, t.where(cond), args...)
 	for i := range rows.Len() {
 		if id, owner := t.key(rows.at(i)); owner != v.Owner || t.sees(owner, rows.at(i)) {
 			return cloud.Faultf("IncorrectState", "The %s %s exists, and a restore replaces nothing. If its deletion is "+
@@ -181,7 +185,10 @@ func (v *Revival) Apply(ctx context.Context, tx Tx) (taken []string, err error) 
 			taken = append(taken, strings.ReplaceAll(string(row.table.Kind), "_", " ")+" "+id)
 		}
 	}
-	return taken, nil
+	if v.Settle != nil {
+		err = v.Settle(ctx, tx, v)
+	}
+	return taken, err
 }
 
 // put reports whether the row's owner has it afterwards.

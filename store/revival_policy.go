@@ -44,8 +44,14 @@ type Item struct {
 	// Rebuilt says that the caller makes the item's own row, which no rule lets return.
 	Rebuilt bool
 
+	// Numbered says that several items have one name, as the versions of a layer do.
+	Numbered bool
+
 	// AddParts, if it is set, adds the rows that the resource in v needs.
 	AddParts func(ctx context.Context, backup Rx, v *Revival) error
+
+	// Settle, if it is set, adjusts the rows that the resource shares with others, after it has returned.
+	Settle func(ctx context.Context, tx Tx, v *Revival) error
 }
 
 // Missing returns the IDs of the items that an account has in a backup, and no longer has.
@@ -65,6 +71,11 @@ var AccountItem = Item{Noun: "account", Table: Accounts, Rebuilt: true, AddParts
 // A TrafficOwner is a row that has data in a traffic database.
 type TrafficOwner interface {
 	TrafficID() string // see traffic.Content
+}
+
+// A FileOwner is a row that has a file in its module's Files.
+type FileOwner interface {
+	File() (folder, name string)
 }
 
 // revive turns a row of a backup into the one that returns, and reports whether it does.

@@ -19,6 +19,11 @@ func (s *server) codeExpiry() service.Controller {
 }
 
 func (s *server) deleteExpired(ctx context.Context, file store.Due) error {
+	end, maySweep := s.DB.BeginSweep() // a restore may be about to use the file again
+	defer end()
+	if !maySweep {
+		return nil
+	}
 	var expired bool
 	err := s.DB.Read(ctx, func(rx store.Rx) (err error) {
 		expired, err = lambda.HasExpired(ctx, rx, file.ID)

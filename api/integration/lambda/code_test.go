@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"eucad/api/admin"
+	"eucad/api/lambda/lambdatest"
 	"eucad/api/lambda/wire"
 	"eucad/roles/sim"
 	"eucad/store"
@@ -108,6 +109,53 @@ func TestLayersOutliveTheirOwners(t *testing.T) {
 	})
 }
 
+func (s *site) restore(path string, in admin.ItemRestore) {
+	options := backup.RestoreOptions{Item: item.Name{Noun: in.Noun, ID: in.ID}}
+	s.Must(backup.ExtractItem(s.t.Context(), s.config.Dir, path, options, func(tmp, _ string) error {
+		in.Dir = filepath.Base(tmp)
+		s.operator(http.MethodPost, "/restores", in)
+		return nil
+	}))
+}
+
+func TestDeletedFunctionsAndLayersReturn(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.addNode("n1", 2)
+		layer := s.send(newLayer("lib", zipOf("one"))).OK().Field("LayerVersionArn")
+		s.send(newLayer("lib", zipOf("two"))).OK()
+		for _, name := range []string{"f", "g"} {
+			s.run(name, func(c lambdatest.Call) ([]byte, error) { return c.Code, nil }, func(in *wire.CreateFunctionInput) {
+				in.Layers, in.Publish = []string{layer}, new(true)
+			})
+		}
+		s.send(&wire.CreateAliasInput{FunctionName: new("f"), Name: new("live"), FunctionVersion: new("1")}).OK()
+		s.send(&wire.UpdateFunctionCodeInput{FunctionName: new("f"), ZipFile: zipOf("newer")}).OK()
+		s.send(&wire.AddPermissionInput{FunctionName: new("f"), StatementId: new("all"), Principal: new("*"),
+			Action: new("lambda:InvokeFunction")}).OK()
+		saved, err := backup.MakeFull(s.t.Context(), s.config.Dir, backup.Options{To: s.t.TempDir()}, nil, time.Now())
+		s.Must(err)
+		expired := s.latest(s.send(&wire.GetFunctionInput{FunctionName: new("f")}).Field("FunctionArn")).Code.File
+		s.send(&wire.DeleteFunctionInput{FunctionName: new("f")}).OK()
+		s.send(&wire.DeleteFunctionInput{FunctionName: new("g")}).OK()
+		s.send(&wire.DeleteLayerVersionInput{LayerName: new("lib"), VersionNumber: new(int64(1))}).OK()
+		s.Must(s.objects().Folder(lambda.Folder).Delete(s.t.Context(), expired))
+
+		s.restore(saved.Path, admin.ItemRestore{Noun: "function", ID: "f"})
+		s.invoke("f:live", "").OK(string(zipOf("f")))
+		s.invoke("f", "").OK(string(zipOf("newer")))
+		s.send(&wire.GetPolicyInput{FunctionName: new("f")}).Fails(notFound)
+		s.send(&wire.PublishVersionInput{FunctionName: new("f")}).OK(`"Version":"2"`)
+		s.invoke("g", "").Fails(notFound)
+
+		s.restore(saved.Path, admin.ItemRestore{Noun: store.AccountItem.Noun, ID: s.Root.Account, Deleted: true})
+		s.wantCode("g", zipOf("g"))
+		link := s.send(&wire.GetLayerVersionByArnInput{Arn: &layer}).OK().Field("Location")
+		if got := s.download(link).Body.Bytes(); !bytes.Equal(got, zipOf("one")) {
+			t.Errorf("the layer's code = %q", got)
+		}
+	}, func(o *sim.Options) { o.Config.Database = "" }) // MakeFull reads SQLite's files
+}
+
 func TestAccountReturnsWithItsCodeButNoAccess(t *testing.T) {
 	inSite(t, func(s *site) {
 		ctx, in := s.t.Context(), s.newFunction("f")
@@ -121,13 +169,7 @@ func TestAccountReturnsWithItsCodeButNoAccess(t *testing.T) {
 		s.deleteAccount("first")
 		s.wantFiles(0)
 
-		name := item.Name{Noun: store.AccountItem.Noun, ID: s.Root.Account}
-		s.Must(backup.ExtractItem(ctx, s.config.Dir, saved.Path, backup.RestoreOptions{Item: name},
-			func(tmp, _ string) error {
-				s.operator(http.MethodPost, "/restores",
-					admin.ItemRestore{Dir: filepath.Base(tmp), Noun: name.Noun, ID: name.ID})
-				return nil
-			}))
+		s.restore(saved.Path, admin.ItemRestore{Noun: store.AccountItem.Noun, ID: s.Root.Account})
 		time.Sleep(2 * time.Minute)
 		s.wantFile(s.latest(arn).Code, in.Code.ZipFile)
 		s.Must(s.Read(ctx, func(ctx context.Context, rx store.Rx) error {

@@ -16,7 +16,7 @@ func (c *Checker) checkFiles(ctx context.Context, r *Report) error {
 	for _, f := range schema.Files() {
 		needed := func() (names []string, err error) {
 			err = c.Read(ctx, func(rx store.Rx) error {
-				names, err = f.Needed(ctx, rx, "")
+				names, err = f.Needed(ctx, rx)
 				return err
 			})
 			return names, err

@@ -66,8 +66,9 @@ func Read(ctx context.Context, storeFile, dir string, name Name) (*Plan, error) 
 			return err
 		}
 		p.addDisks()
+		p.addFiles()
 		if p.Account != nil {
-			p.Content.Owner, err = p.Owner, errors.Join(p.addVolumes(ctx, rx), p.addFiles(ctx, rx))
+			p.Content.Owner, err = p.Owner, p.addVolumes(ctx, rx)
 		}
 		if name.Noun == ec2.InstanceItem.Noun {
 			err = p.addInstance(ctx, rx)
@@ -122,17 +123,15 @@ func (p *Plan) addVolumes(ctx context.Context, rx store.Rx) error {
 	return errors.Join(err1, err2, err3)
 }
 
-func (p *Plan) addFiles(ctx context.Context, rx store.Rx) error {
+func (p *Plan) addFiles() {
 	p.Files = map[string][]string{}
-	for _, f := range schema.Files() {
-		names, err := f.Needed(ctx, rx, p.Owner)
-		if err != nil {
-			return err
-		}
-		p.Files[f.Folder] = names
-		p.Content.AddFiles(f.Folder, names)
+	for _, row := range store.RevivedRows[store.FileOwner](p.Revival) {
+		folder, name := row.File()
+		p.Files[folder] = append(p.Files[folder], name)
 	}
-	return nil
+	for folder, names := range p.Files {
+		p.Content.AddFiles(folder, names)
+	}
 }
 
 func (p *Plan) addInstance(ctx context.Context, rx store.Rx) (err error) {

@@ -49,15 +49,7 @@ func checkCode(ctx context.Context, rx store.Rx) (problems []string, _ error) {
 	versions, err1 := Versions.All(ctx, rx)
 	layers, err2 := Layers.All(ctx, rx)
 	rows, err3 := files.All(ctx, rx)
-	uncounted := map[string]int{}
-	for _, v := range versions {
-		for _, c := range v.Archives() {
-			uncounted[c.File]++
-		}
-	}
-	for _, l := range layers {
-		uncounted[l.Code.File]++
-	}
+	uncounted := countUsers(versions, layers)
 	for _, f := range rows {
 		uncounted[f.ID] -= f.Users
 	}

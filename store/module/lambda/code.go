@@ -47,6 +47,9 @@ type file struct {
 	Expires       time.Time `json:",omitzero"` // zero while it has users
 }
 
+// File implements store.FileOwner.
+func (f *file) File() (folder, name string) { return Folder, f.ID }
+
 // KindCode is the table of the files in Folder.
 const KindCode store.Kind = "lambda_code"
 
@@ -162,7 +165,20 @@ func AdoptFile(ctx context.Context, tx store.Tx, name string, size int64) (owner
 	return false, file{ID: name, AccountID: a.ID, Size: size}.retire(ctx, tx)
 }
 
-func neededFiles(ctx context.Context, rx store.Rx, account string) ([]string, error) {
-	return rx.Column(ctx, "SELECT id FROM "+string(KindCode)+" WHERE expires = 0 AND ? IN ('', account_id) ORDER BY id",
-		account)
+func neededFiles(ctx context.Context, rx store.Rx) ([]string, error) {
+	return rx.Column(ctx, "SELECT id FROM "+string(KindCode)+" WHERE expires = 0 ORDER BY id")
+}
+
+// countUsers returns how many of the versions and layers use each file.
+func countUsers(versions []Version, layers []Layer) map[string]int {
+	users := map[string]int{}
+	for _, v := range versions {
+		for _, c := range v.Archives() {
+			users[c.File]++
+		}
+	}
+	for _, l := range layers {
+		users[l.Code.File]++
+	}
+	return users
 }
