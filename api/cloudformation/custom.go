@@ -71,6 +71,8 @@ func askProvider(ctx context.Context, s *resource.Step, kind string) error {
 			"logs for requestId [%s].%s", stableUUID(s.Token), d.Log)
 	case d.Returned:
 		s.Report("The function has returned without sending a response. Waiting for one until the ServiceTimeout.")
+	case s.Now.Sub(s.Since("request")) >= slowWait:
+		s.Report("Waiting for the provider's response.")
 	}
 	return resource.WaitUntil(deadline, "its provider has not responded")
 }
