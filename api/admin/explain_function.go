@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	functions "eucad/api/lambda"
+	"eucad/api/service"
 	"eucad/api/serviceguest"
 	"eucad/store"
 	"eucad/store/cloud"
@@ -44,7 +45,8 @@ func (s *Server) explainFunction(ctx context.Context, rx store.Rx, f *lambda.Fun
 	guests, err3 := serviceGuests(ctx, rx, f.AccountID)
 	missing, err4 := s.missingPacks(ctx, rx, latest.Runtime)
 	full, err5 := lackOfCapacity(ctx, rx, &latest)
-	if err := errors.Join(err1, err2, err3, err4, err5); err != nil {
+	revoked, err6 := revokedVersions(ctx, rx, f)
+	if err := errors.Join(err1, err2, err3, err4, err5, err6); err != nil {
 		return nil, err
 	}
 	slices.SortStableFunc(guests, func(a, b cloud.Instance) int { return b.Created.Compare(a.Created) })
@@ -63,6 +65,10 @@ func (s *Server) explainFunction(ctx context.Context, rx store.Rx, f *lambda.Fun
 	if f.Reserved != nil && *f.Reserved == 0 {
 		add("Its reserved concurrency is 0, so all calls are throttled.")
 	}
+	if len(revoked) > 0 {
+		add("The credentials that passed the role of these versions are revoked: %s. Its owner must set its role again, "+
+			"and publish new versions.", strings.Join(revoked, ", "))
+	}
 	for _, name := range missing {
 		add("The pack %s is not installed: %s.", name, addPack(name))
 	}
@@ -74,6 +80,18 @@ func (s *Server) explainFunction(ctx context.Context, rx store.Rx, f *lambda.Fun
 		add("No node can take another guest: %s", full)
 	}
 	return e, nil
+}
+
+func revokedVersions(ctx context.Context, rx store.Rx, f *lambda.Function) (revoked []string, _ error) {
+	versions, err := lambda.SelectVersions(f.AccountID, f.Name).All(ctx, rx)
+	for _, v := range versions {
+		if err := service.CheckOrigin(ctx, rx, v.Origin); errors.Is(err, service.ErrRevoked) {
+			revoked = append(revoked, v.Qualifier())
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return revoked, err
 }
 
 // recentGuests returns the guests that match, but only the first few terminated ones.

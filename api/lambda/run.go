@@ -68,9 +68,10 @@ func (s *server) run(ctx context.Context, c call) (*outcome, error) {
 		ClientContext: c.clientContext, Timeout: time.Duration(c.TimeoutSeconds) * time.Second, Payload: c.payload},
 		log.add)
 	if err != nil {
-		log.add("RequestId: " + c.requestID + " Error: the guest that ran this call has failed\n")
+		log.add("RequestId: " + c.requestID + " Error: the guest that ran this call has ended\n")
 		return nil, &cloud.Fault{Code: serviceException, Detail: err.Error(),
-			Msg: "The guest that ran the function has failed, or its host has. The call may have had effects."}
+			Msg: "The guest that ran the function has failed, or the operator has ended it. " +
+				"The call may have had effects."}
 	}
 	billed := log.end(&result)
 	s.count(c.snapshot, &result, billed)
@@ -135,7 +136,11 @@ func (s *server) credentials(ctx context.Context, v *lambda.Version) (worker.Cre
 	now := s.DB.Now().UTC().Truncate(time.Second)
 	c, err := s.IssueRole(ctx, s.Deps, sourceOf(v), v.Role, v.Origin, cloud.Session{Name: v.Name, Issued: now,
 		Expires: now.Add(pool.CredentialTime), Keys: map[string][]string{"lambda:SourceFunctionArn": {v.FunctionARN()}}})
-	if cloud.IsDenial(cloud.FaultCode(err)) && !errors.Is(err, service.ErrRevoked) {
+	switch revoked := errors.Is(err, service.ErrRevoked); {
+	case revoked && v.Number > 0:
+		err = cloud.Faultf(cloud.AccessDeniedJSON, "The operator has revoked the credentials that passed the role of "+
+			"version %d. Set the function's role again, and publish a new version.", v.Number)
+	case !revoked && cloud.IsDenial(cloud.FaultCode(err)):
 		err = cloud.Faultf(cloud.AccessDeniedJSON, "The role defined for the function cannot be assumed by Lambda.")
 	}
 	return worker.Credentials{AccessKeyID: c.KeyID, SecretAccessKey: c.Secret, SessionToken: c.Token}, err
@@ -167,7 +172,7 @@ func (s *server) explainStart(called *snapshot, err error) error {
 			Msg: "A guest for the function could not be started. The cloud's operator finds the cause in the log."}
 	case f.Code == serviceguest.NoCapacity:
 		return s.throttle(called, &cloud.Fault{Detail: f.Detail,
-			Msg: "No host has the capacity for a guest that could run the function. Try again later, or end instances."})
+			Msg: "No host has the capacity (CPUs, memory or disk space) for a guest of the function. Try again later."})
 	case f.Code == serviceguest.OverQuota:
 		return s.throttle(called, f)
 	}

@@ -71,7 +71,12 @@ func (k *Keeper) Start(ctx context.Context, s Spec) (*Guest, error) {
 }
 
 func (g *Guest) connect(ctx context.Context) error {
-	defer context.AfterFunc(ctx, func() { g.End("it took too long to start") })()
+	defer context.AfterFunc(ctx, func() {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			g.End("it took too long to start")
+		}
+		g.End("its start was cancelled")
+	})()
 	for {
 		i, err := g.awaitRunning(ctx)
 		if err != nil || g.keeper.Simulated {

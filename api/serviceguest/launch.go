@@ -20,6 +20,8 @@ type Spec struct {
 	Pack    string // besides the base; may be ""
 	Size    Size
 
+	Resource string // the ARN of what it serves; "" for a spare, until Guest.Assign
+
 	Network Network // zero for the companion's VPC, which leads only outside
 
 	// Extra marks a guest that its service can do without. It leaves a quarter of the tenant's quota to the others, or
@@ -118,7 +120,7 @@ func newInstance(now time.Time, id, companion string, s *Spec) cloud.Instance {
 		Since: now, Launched: now, Created: now, StatusSince: now,
 		Type: cloud.ServiceGuestType, Arch: "x86_64", CPUs: s.Size.CPUs, MemoryMiB: s.Size.MemoryMiB,
 		RootDevice: scratchDevice, InstanceStore: true, ShutdownTerminates: true, NoAutoRecovery: true, NoReservation: true,
-		Service: &cloud.ServiceGuest{Tenant: s.Tenant, Service: s.Service, Pack: s.Pack}}
+		Service: &cloud.ServiceGuest{Tenant: s.Tenant, Service: s.Service, Pack: s.Pack, Resource: s.Resource}}
 }
 
 // findNetwork returns a new guest's interface, and the subnets that it may be in.

@@ -144,7 +144,11 @@ func (p *Pool) awaitCapacity(g *group, shortage error) bool {
 }
 
 func (p *Pool) startHost(g *group) (_ *host, release func(), _ error) {
+	if _, err := g.Credentials(p.life); err != nil { // without them, the guest would start in vain
+		return nil, nil, err
+	}
 	spec := g.Spec()
+	spec.Resource = g.ARN
 	p.mu.Lock()
 	spec.Extra = g.serves() || g.launching > 0
 	g.launching++
