@@ -76,6 +76,11 @@ func (s *Server) explainFunction(ctx context.Context, rx store.Rx, f *lambda.Fun
 		add("Its account's service guests have %s, which is the quota: raise it with eucad account limit %s %s=N.",
 			Plural(int(used), "vCPU"), tenant.Name, cloud.QuotaServiceVCPUs)
 	}
+	for _, i := range guests {
+		if i.State == cloud.Running && i.Paused != "" && strings.HasPrefix(i.Service.Resource, f.ARN+":") {
+			add("Its guest %s is paused (%s), so its calls hang: see eucad status.", i.ID, i.Paused)
+		}
+	}
 	if full != "" {
 		add("No node can take another guest: %s", full)
 	}

@@ -170,6 +170,10 @@ func (b *logBuffer) send(ctx context.Context, v *lambda.Version, events []logs.E
 	if err == nil || delivery.Temporary(err) && b.DB.Now().Sub(oldest) < logRetryTime {
 		return done
 	}
-	slog.Debug("a function's log lines were dropped", "account", v.AccountID, "err", err)
+	level := slog.LevelDebug // the role may not write them, which is its owner's choice
+	if delivery.Temporary(err) {
+		level = slog.LevelWarn
+	}
+	slog.Log(context.Background(), level, "a function's log lines were dropped", "account", v.AccountID, "err", err)
 	return len(events)
 }

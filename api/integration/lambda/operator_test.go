@@ -11,6 +11,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/api/lambda/lambdatest"
+	"eucad/hyper"
 	"eucad/net/fabric"
 	"eucad/roles/command"
 	"eucad/roles/plan"
@@ -128,6 +129,11 @@ func testViews(s *site, g cloud.Instance) {
 	}
 	s.eucad("explain "+g.ID, `of account first \(`+s.Root.Account, "service guest for arn:.*:resize:", "!Session Manager")
 	s.eucad("explain function/resize", "has 1 running guest$", g.ID+".* is running on node "+g.Node, `\(lambda/spare\)`)
+	s.Hold() // or the simulated node, which has no disk to fill, would report again
+	s.Must(s.FrontEnd().Control.ReportFrom(s.t.Context(), g.Node,
+		[]plan.Status{{ID: g.ID, State: hyper.Running, Boot: 1, Paused: cloud.PausedDiskFull}}))
+	s.eucad("explain resize", g.ID+` is paused \(disk-full\)`)
+	s.Release()
 	s.eucad("instance migrate "+g.ID, "error: .*service guest")
 	s.eucad("account limit first service-vcpus=2", `^service-vcpus +2 +2 `)
 	s.eucad("explain resize", "2 vCPUs, which is the quota")
