@@ -36,8 +36,9 @@ need_packs() {
 	mkdir -p "$build/packs"
 	for name in base python3.13 nodejs26.x; do
 		file=$build/packs/$name.pack
-		[ -e "$file" ] && [ -z "$(find scripts/image/pack* -newer "$file")" ] ||
+		if [ ! -e "$file" ] || [ -n "$(find scripts/image/pack* -newer "$file")" ]; then
 			scripts/image/pack --build "$build/image" "$name" "$file"
+		fi
 	done
 }
 

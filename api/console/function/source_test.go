@@ -79,7 +79,7 @@ func TestEditKeepsTheRest(t *testing.T) {
 		data, err := s.with("\tnew é\n", time.Now())
 		all[len(others)].content = tt.want
 		if got := entriesOf(t, data); err != nil || !slices.Equal(got, all) {
-			t.Errorf("%s: got %q, %v, want %q", tt.handler, got, err, all)
+			t.Errorf("%s: got %#v, %v, want %#v", tt.handler, got, err, all)
 		}
 	}
 }

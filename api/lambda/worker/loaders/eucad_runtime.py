@@ -110,7 +110,8 @@ class JSONFormatter(logging.Formatter):
         }
         if record.exc_info and record.exc_info[1]:
             _, error, trace = record.exc_info
-            fields.update(errorType=type(error).__name__, errorMessage=str(error), stackTrace=traceback.format_tb(trace))
+            fields.update(errorType=type(error).__name__, errorMessage=str(error))
+            fields.update(stackTrace=traceback.format_tb(trace))
         fields.update((name, value) for name, value in vars(record).items() if name not in self.standard)
         return json.dumps(fields, default=str)
 
