@@ -53,6 +53,7 @@ race_sample=(./api/console/cache ./net/balancer/proxy ./roles/loop ./store/sql/s
 client_tests='.*AWSCLI|ForeignAWS|Clients|.*Boto3|Botocore'
 sweep_tests='Denials|Kills|TransientFailures|DamagedRows|UsageAddsUp|BrokenVersionReplacesNothing'
 sweep_tests+='|PausedEndOfCapacityBlock|InstancesEndWithTheirBlock|FleetRequestRunsBetweenItsDates'
+sweep_tests+='|EndlessChainsThroughServicesStop|FailuresOfProviders|QueuePollingStopsAndResumes|RotationOfSecrets'
 tool_tests="$client_tests|$sweep_tests"
 
 tier_default() {

@@ -16,6 +16,7 @@ import (
 	"eucad/api/lambda/lambdatest"
 	"eucad/api/lambda/wire"
 	"eucad/roles/sim"
+	"eucad/scripts/tier"
 	"eucad/store"
 	"eucad/store/backup"
 	"eucad/store/backup/content"
@@ -119,6 +120,7 @@ func (s *site) restore(path string, in admin.ItemRestore) {
 }
 
 func TestDeletedFunctionsAndLayersReturn(t *testing.T) {
+	tier.Require(t, tier.Recovery)
 	inSite(t, func(s *site) {
 		s.addNode("n1", 2)
 		layer := s.send(newLayer("lib", zipOf("one"))).OK().Field("LayerVersionArn")
@@ -157,6 +159,7 @@ func TestDeletedFunctionsAndLayersReturn(t *testing.T) {
 }
 
 func TestAccountReturnsWithItsCodeButNoAccess(t *testing.T) {
+	tier.Require(t, tier.Recovery)
 	inSite(t, func(s *site) {
 		ctx, in := s.t.Context(), s.newFunction("f")
 		in.Code.ZipFile = zipOf(strings.Repeat("x", 200<<10)) // too large to be kept in the index
