@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -98,8 +97,13 @@ func (h *host) publishRequest(ctx context.Context, s *resource.Step, kind string
 	if err != nil && (cloud.FaultCode(err) == "" || resource.IsThrottled(err)) {
 		return err
 	}
-	if slices.ContainsFunc(out.Maps("Subscriptions"), func(v resource.Values) bool { return v["Protocol"] == "lambda" }) {
-		endpoint = h.functionEndpoint()
+	for _, subscription := range out.Maps("Subscriptions") {
+		if function := subscription.String("Endpoint"); isFunction(function) {
+			if endpoint, err = h.endpointFor(ctx, function); err != nil {
+				return err
+			}
+			break
+		}
 	}
 	return s.Do(ctx, "sns:Publish", resource.Values{"TopicArn": topic, "Message": h.providerRequest(s, kind, endpoint),
 		"Subject": "AWS CloudFormation custom resource request"})

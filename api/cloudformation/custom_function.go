@@ -75,7 +75,7 @@ func (h *host) invokeProvider(ctx context.Context, s *resource.Step, kind string
 	d.Calls++
 	note()
 	if err = s.Checkpoint(ctx); err == nil {
-		err = h.startCall(s, kind)
+		err = h.startCall(ctx, s, kind)
 	}
 	if err != nil {
 		d.Calls--
@@ -83,13 +83,18 @@ func (h *host) invokeProvider(ctx context.Context, s *resource.Step, kind string
 	return err
 }
 
-func (h *host) startCall(s *resource.Step, kind string) error {
+func (h *host) startCall(ctx context.Context, s *resource.Step, kind string) error {
+	function := s.New.String("ServiceToken")
+	endpoint, err := h.endpointFor(ctx, function)
+	if err != nil {
+		return err
+	}
 	acting, err := h.actAs(h.invoker.life, h.stack, h.stack.Operation.Caller, new(string))
 	if err != nil {
 		return err
 	}
-	in := &lambda.InvokeInput{FunctionName: new(s.New.String("ServiceToken")), LogType: new("Tail"),
-		Payload: []byte(h.providerRequest(s, kind, h.functionEndpoint()))}
+	in := &lambda.InvokeInput{FunctionName: &function, LogType: new("Tail"),
+		Payload: []byte(h.providerRequest(s, kind, endpoint))}
 	c, err := h.invoker.start(acting, h.Client, in, service.Hooks{Redact: newRedactor(h.row.secrets()).text})
 	if err == nil {
 		h.invocations.Store(s.Token, c)
@@ -97,12 +102,13 @@ func (h *host) startCall(s *resource.Step, kind string) error {
 	return err
 }
 
-// functionEndpoint returns where functions reach CloudFormation. The CDK's handlers always use HTTPS on port 443.
-func (s *server) functionEndpoint() string {
-	if s.invoker.outside {
-		return s.Site.Endpoint
+// endpointFor returns where a function reaches CloudFormation. The CDK's handlers always use HTTPS on port 443, and so
+// need AWS's host name. Where that is off, it would send the answer to Amazon.
+func (s *server) endpointFor(ctx context.Context, function string) (string, error) {
+	if on, err := s.invoker.hasAWSNames(ctx, function); !on {
+		return s.Site.Endpoint, err
 	}
-	return "https://" + cloud.ServiceHosts("cloudformation", s.Site.Region)[0]
+	return "https://" + cloud.ServiceHosts("cloudformation", s.Site.Region)[0], nil
 }
 
 // endCall forgets the call of a step that has ended, so that a function that has not started yet never does.

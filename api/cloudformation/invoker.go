@@ -13,7 +13,7 @@ import (
 // An Invoker calls the functions of custom resources, which may take longer than a step can run. A restart loses its
 // calls, and their steps then repeat them.
 type Invoker struct {
-	outside bool
+	hasAWSNames func(ctx context.Context, functionARN string) (bool, error)
 
 	life    context.Context
 	stop    func()
@@ -21,10 +21,10 @@ type Invoker struct {
 	running sync.WaitGroup
 }
 
-// NewInvoker returns an Invoker, which works until Run returns. outside says that functions do not run in guests, so
-// that AWS's host names would lead them to AWS.
-func NewInvoker(outside bool) *Invoker {
-	i := &Invoker{outside: outside}
+// NewInvoker returns an Invoker, which works until Run returns. hasAWSNames reports whether AWS's host names lead a
+// function to this cloud.
+func NewInvoker(hasAWSNames func(ctx context.Context, functionARN string) (bool, error)) *Invoker {
+	i := &Invoker{hasAWSNames: hasAWSNames}
 	i.life, i.stop = context.WithCancel(context.Background())
 	return i
 }

@@ -32,7 +32,7 @@ func newFunctions(f *FrontEnd, policy place.Policy) functions {
 	fn := functions{guests: serviceguest.New(serviceguest.Options{DB: f.db, Zones: f.zones.Names, Policy: policy,
 		Attach: f.Guests.Attach, Supervisor: f.Disks.Images.AddSupervisor, Simulated: simulated})}
 	fn.http = &lambda.HTTP{ConsoleURL: f.cfg.ConsoleURL, OwnHosts: certifiesURLs(f.cfg)}
-	fn.providers = cloudformation.NewInvoker(f.opt.Development.LocalFunctions)
+	fn.providers = cloudformation.NewInvoker(f.hasAWSNames)
 	connect := f.opt.Development.Functions
 	if !simulated {
 		connect = func(g *serviceguest.Guest) (pool.Worker, func()) { return worker.NewClient(g), func() {} }
@@ -61,7 +61,8 @@ func (fn functions) service(d messaging.Deps, deliveries *delivery.Queue, o *obj
 }
 
 func (fn functions) tasks() []runner.Task {
-	tasks := []runner.Task{{Name: "service guests", Run: fn.guests.Run}, {Name: "custom resources", Run: fn.providers.Run}}
+	tasks := []runner.Task{{Name: "service guests", Run: fn.guests.Run},
+		{Name: "custom resources", Run: fn.providers.Run}}
 	if fn.pool != nil {
 		tasks = append(tasks, runner.Task{Name: "functions", Run: fn.pool.Run})
 	}

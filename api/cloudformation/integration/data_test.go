@@ -236,12 +236,12 @@ func TestUnservedValuesOfDataTypesAreRefused(t *testing.T) {
 	cfntest.Simulate(t, func(c *cfntest.Cloud) {
 		c.Stack("test").Start("CreateStack", `
 Resources:
-  A: {Type: AWS::SNS::Topic, Properties: {Subscription: [{Protocol: firehose, Endpoint: f}]}}
+  A: {Type: AWS::SNS::Topic, Properties: {Subscription: [{Protocol: sms, Endpoint: f}]}}
   B: {Type: AWS::Events::Rule, Properties: {Targets: [{Id: a, Arn: "arn:aws:states:test-1:1:stateMachine:m"}]}}
   C: {Type: AWS::KMS::Key, Properties: {KeySpec: ECC_SECG_P256K1, PendingWindowInDays: 1}}
   D: {Type: AWS::SSM::Parameter, Properties: {Type: SecureString, Value: a}}
   E: {Type: AWS::S3::Bucket, Properties: {AccelerateConfiguration: {AccelerationStatus: Enabled}}}
-  F: {Type: AWS::Logs::LogGroup, Properties: {RetentionInDays: 2}}`).Fails("ValidationError", "firehose", "stateMachine",
+  F: {Type: AWS::Logs::LogGroup, Properties: {RetentionInDays: 2}}`).Fails("ValidationError", "sms", "stateMachine",
 			"ECC_SECG_P256K1", "from 7 to 30", "String or StringList", "AccelerationStatus", "RetentionInDays")
 	})
 }

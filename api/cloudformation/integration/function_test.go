@@ -76,7 +76,14 @@ func withProvider(t *testing.T, test func(*provider)) {
 func (p *provider) handle(handler func(providerRequest) error) {
 	p.handlers.Set("provider", func(call lambdatest.Call) ([]byte, error) {
 		r := providerRequest{call: call}
-		if err := json.Unmarshal(call.Payload, &r); err != nil {
+		var event struct {
+			Records []struct{ Sns struct{ Message string } }
+		}
+		payload := call.Payload
+		if json.Unmarshal(payload, &event) == nil && event.Records != nil {
+			payload = []byte(event.Records[0].Sns.Message)
+		}
+		if err := json.Unmarshal(payload, &r); err != nil {
 			return nil, err
 		}
 		p.mu.Lock()
@@ -139,8 +146,8 @@ Outputs: {Data: {Value: !GetAtt [Thing, A.b]}}`
 		s := p.Stack("s").Create(template(inlinePython, "1"))
 		first := p.expect("Create")[0]
 		p.expectFile(first, "index.py", "pass")
-		if !strings.HasPrefix(first.ResponseURL, "https://cloudformation.test-1.amazonaws.com/_eucad/") {
-			p.T.Errorf("ResponseURL = %s", first.ResponseURL)
+		if strings.Contains(first.ResponseURL, "amazonaws.com") {
+			p.T.Errorf("in a VPC without AWS's host names, ResponseURL = %s", first.ResponseURL)
 		}
 		respond(p.Cloud, first.ResponseURL, `{"Status": "FAILED"}`).Fails("AccessDenied")
 
@@ -216,8 +223,24 @@ func TestProviderIsCalledAsTheStack(t *testing.T) {
 		p.handle(func(r providerRequest) error { return p.succeed(r, "a") })
 		base := functionTemplate(inlinePython)
 		s := p.Stack("s").Create(base + thing("Thing", "Size: 1"))
-		p.expect("Create")
-		user := p.Root.AddUser("ann", servicetest.Policy(`"Effect": "Allow", "Action": "cloudformation:*", "Resource": "*"`))
+		topic := p.Stack("topic").Create(`Resources:
+  Topic:
+    Type: AWS::SNS::Topic
+    Properties:
+      Subscription: [{Protocol: lambda, Endpoint: !Sub "arn:aws:lambda:test-1:${AWS::AccountId}:function:provider"}]
+  Permission:
+    Type: AWS::Lambda::Permission
+    Properties: {FunctionName: provider, Action: lambda:InvokeFunction, Principal: sns.amazonaws.com}
+  Thing: {Type: Custom::Thing, DependsOn: Permission, Properties: {ServiceToken: !Ref Topic}}`)
+		topic.Delete()
+		for _, r := range p.expect("Create", "Create", "Delete a") {
+			if !strings.HasPrefix(r.ResponseURL, "https://cloudformation.test-1.amazonaws.com/_eucad/") {
+				p.T.Errorf("ResponseURL = %s", r.ResponseURL)
+			}
+		}
+
+		user := p.Root.AddUser("ann",
+			servicetest.Policy(`"Effect": "Allow", "Action": "cloudformation:*", "Resource": "*"`))
 		p.StackOf(user, "s").Start("UpdateStack", base+thing("Thing", "Size: 2")).OK()
 		s.Expect("UPDATE_ROLLBACK_COMPLETE", "user/ann is not authorized to perform: lambda:InvokeFunction")
 		p.expect()

@@ -76,7 +76,8 @@ func code(p values) (values, error) {
 	if maps.Copy(in, p.Map("Code")); !in.Has("ZipFile") {
 		return in, nil
 	}
-	header := &zip.FileHeader{Name: inlineFile(p.String("Runtime")), Modified: time.Date(1980, 1, 1, 0, 0, 0, 0, time.UTC)}
+	header := &zip.FileHeader{Name: inlineFile(p.String("Runtime")),
+		Modified: time.Date(1980, 1, 1, 0, 0, 0, 0, time.UTC)}
 	header.SetMode(0o644)
 	var archive strings.Builder
 	w := zip.NewWriter(&archive)

@@ -119,3 +119,14 @@ Resources:
       RotationLambdaARN: !GetAtt Changing.Arn
       RotationRules: !If [V1, {AutomaticallyAfterDays: 30}, {ScheduleExpression: rate(10 days)}]
       RotateImmediatelyOnUpdate: !If [V1, !Ref AWS::NoValue, false]
+  Balancers:
+    Type: AWS::Lambda::Permission
+    Properties: {FunctionName: !Ref Function, Action: lambda:InvokeFunction, Principal: elasticloadbalancing.amazonaws.com}
+  Targets:
+    Type: AWS::ElasticLoadBalancingV2::TargetGroup
+    DependsOn: [Balancers, Callers]
+    Properties:
+      TargetType: lambda
+      Targets: [{Id: !If [V1, !GetAtt Function.Arn, !GetAtt Changing.Arn]}]
+      HealthCheckEnabled: !If [V1, true, !Ref AWS::NoValue]
+      TargetGroupAttributes: !If [V1, [{Key: lambda.multi_value_headers.enabled, Value: true}], !Ref AWS::NoValue]
