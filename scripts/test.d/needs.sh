@@ -30,7 +30,7 @@ need_stock() { scripts/image/stock >/dev/null; }
 
 need_packs() {
 	local name file
-	has micromamba || return 0 # the tests say why they skip
+	command -v micromamba >/dev/null || return 0 # the tests say why they skip
 	# shellcheck disable=SC2046 # a list of names
 	packages $(scripts/image/pack --packages)
 	mkdir -p "$build/packs"
