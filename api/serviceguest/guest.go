@@ -3,7 +3,6 @@ package serviceguest
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -49,7 +48,7 @@ type Guest struct {
 
 // Start returns a guest that has its own identity and network. The caller must End it.
 func (k *Keeper) Start(ctx context.Context, s Spec) (*Guest, error) {
-	if err := k.installSupervisor(ctx); err != nil {
+	if err := k.InstallSupervisor(ctx); err != nil {
 		return nil, err
 	}
 	g := &Guest{ID: cloud.NewID("i"), Tenant: s.Tenant, keeper: k, size: s.Size, outdated: make(chan struct{})}
@@ -101,17 +100,7 @@ func (g *Guest) connect(ctx context.Context) error {
 		case <-g.life.Done():
 		}
 	}()
-	id := control.Identity{Entropy: make([]byte, 64), Hostname: g.ID, MAC: g.mac, CA: string(authority.PEM(g.trusted...))}
-	rand.Read(id.Entropy)
-	err := g.client.Ready(ctx)
-	if err == nil {
-		id.Time = time.Now()
-		err = g.client.Configure(ctx, id)
-	}
-	if err != nil {
-		return fmt.Errorf("configure the service guest %s: %w", g.ID, err)
-	}
-	return nil
+	return configure(ctx, g.client, control.Identity{Hostname: g.ID, MAC: g.mac, CA: string(authority.PEM(g.trusted...))})
 }
 
 func (g *Guest) awaitRunning(ctx context.Context) (i cloud.Instance, err error) {

@@ -81,7 +81,7 @@ func (k *Keeper) launch(ctx context.Context, tx store.Tx, s *Spec, g *Guest) err
 	if err != nil {
 		return err
 	}
-	choice, subnet, err := k.place(ctx, tx, s, subnets)
+	choice, subnet, err := k.place(ctx, tx, s, subnets, nil)
 	if err != nil {
 		return err
 	}
@@ -90,9 +90,7 @@ func (k *Keeper) launch(ctx context.Context, tx store.Tx, s *Spec, g *Guest) err
 	if err := cmp.Or(addInterface(ctx, tx, &i, subnet, &nic), addScratch(ctx, tx, &i, s.Size.ScratchGiB)); err != nil {
 		return err
 	}
-	choice.Explain()
-	if err := ec2.AddInstance(ctx, tx, i, cloud.Event{Kind: cloud.EventAccepted, At: tx.Now(), Boot: 1},
-		cloud.Event{Kind: cloud.EventPlaced, At: tx.Now(), Boot: 1, Choice: &choice.Choice}); err != nil {
+	if err := addInstance(ctx, tx, &i, &choice); err != nil {
 		return err
 	}
 	vpc, _, err := ec2.Vpcs.Find(ctx, tx, i.VpcID)
@@ -103,6 +101,12 @@ func (k *Keeper) launch(ctx context.Context, tx store.Tx, s *Spec, g *Guest) err
 	g.sessionEpoch, g.mac, g.trusted = tenant.SessionEpoch, nic.MAC, ca.Trusted()
 	k.register(g) // the next launch must count it, even if they share a commit
 	return nil
+}
+
+func addInstance(ctx context.Context, tx store.Tx, i *cloud.Instance, c *place.Choice) error {
+	c.Explain()
+	return ec2.AddInstance(ctx, tx, *i, cloud.Event{Kind: cloud.EventAccepted, At: tx.Now(), Boot: 1},
+		cloud.Event{Kind: cloud.EventPlaced, At: tx.Now(), Boot: 1, Choice: &c.Choice})
 }
 
 func allow(limits *cloud.Limits, used int64, s *Spec) error {
@@ -156,21 +160,43 @@ func findCompanionNetwork(ctx context.Context, rx store.Rx, companion string) (c
 	return cloud.Interface{AccountID: companion, Groups: []string{group.ID}}, subnets, cmp.Or(groupErr, err)
 }
 
-// place tries the subnets in random order, which spreads guests over the zones.
+func (k *Keeper) policy() place.Policy { return cmp.Or(k.Policy, place.DefaultPolicy) }
+
+// place tries the subnets in random order, which spreads guests over the zones. The zones and nodes of other guests
+// come last.
 func (k *Keeper) place(
-	ctx context.Context, tx store.Tx, s *Spec, subnets []cloud.Subnet,
-) (c place.Choice, _ cloud.Subnet, refusal error) {
+	ctx context.Context, tx store.Tx, s *Spec, subnets []cloud.Subnet, others map[string]*cloud.Instance,
+) (place.Choice, cloud.Subnet, error) {
 	fleet, err := ec2.Fleet(ctx, tx)
 	if err != nil {
-		return c, cloud.Subnet{}, err
+		return place.Choice{}, cloud.Subnet{}, err
 	}
-	policy := cmp.Or(k.Policy, place.DefaultPolicy)
+	var taken []cloud.Stray
+	inZone := map[string]int{}
+	for _, i := range others {
+		taken = append(taken, cloud.Stray{Node: i.Node})
+		inZone[i.Zone]++
+	}
+	subnets = slices.Clone(subnets)
+	rand.Shuffle(len(subnets), func(a, b int) { subnets[a], subnets[b] = subnets[b], subnets[a] })
+	slices.SortStableFunc(subnets, func(a, b cloud.Subnet) int { return inZone[a.Zone] - inZone[b.Zone] })
+	if len(taken) > 0 {
+		if c, subnet, err := k.placeOn(ctx, tx, s, subnets, fleet.Without(taken)); cloud.FaultCode(err) == "" {
+			return c, subnet, err
+		}
+	}
+	return k.placeOn(ctx, tx, s, subnets, fleet)
+}
+
+func (k *Keeper) placeOn(
+	ctx context.Context, tx store.Tx, s *Spec, subnets []cloud.Subnet, fleet place.Fleet,
+) (c place.Choice, _ cloud.Subnet, refusal error) {
+	var err error
+	policy := k.policy()
 	if s.Node != "" {
 		fleet, policy = fleet.Opened(s.Node), place.Target(s.Node)
 	}
 	need := needOf(tx.Rx, s)
-	subnets = slices.Clone(subnets)
-	rand.Shuffle(len(subnets), func(a, b int) { subnets[a], subnets[b] = subnets[b], subnets[a] })
 	for _, subnet := range subnets {
 		need.Zone = subnet.Zone
 		if c, err = fleet.Place(policy, need); err == nil {
@@ -189,8 +215,9 @@ func (k *Keeper) place(
 
 func addInterface(ctx context.Context, tx store.Tx, i *cloud.Instance, subnet cloud.Subnet, n *cloud.Interface) error {
 	n.InstanceID, n.AttachmentID, n.Attached, n.DeleteOnTermination = i.ID, cloud.NewID("eni-attach"), tx.Now(), true
+	n.DeviceIndex = int64(len(i.Interfaces))
 	err := ec2.NewInterface(ctx, tx, subnet, n, 0, 0)
-	i.Interfaces, i.PrivateIP = []string{n.ID}, n.PrivateIP
+	i.Interfaces, i.PrivateIP = append(i.Interfaces, n.ID), cmp.Or(i.PrivateIP, n.PrivateIP)
 	return err
 }
 

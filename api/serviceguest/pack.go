@@ -59,8 +59,9 @@ func (k *Keeper) setSoftware(ctx context.Context, rx store.Rx, i *cloud.Instance
 	return nil
 }
 
-// installSupervisor makes this program the supervisor of new guests. All nodes thus attach the same bytes.
-func (k *Keeper) installSupervisor(ctx context.Context) error {
+// InstallSupervisor makes this program the supervisor of new guests. All nodes thus attach the same bytes. Call it
+// before Launch and Restart, outside their transaction.
+func (k *Keeper) InstallSupervisor(ctx context.Context) error {
 	k.supervisor.Lock()
 	defer k.supervisor.Unlock()
 	if k.supervisor.installed || k.Simulated {

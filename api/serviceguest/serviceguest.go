@@ -4,7 +4,8 @@
 // and networks treat it like any other. It boots from packs, and eucad's own binary supervises it (roles/supervisor).
 // Its tenant may become root in it, so it has no credential of the cloud, and nothing that it sends is trusted.
 //
-// Only the process that has started a guest uses it. The next one terminates it.
+// A Guest is disposable: only the process that has started it uses it, and the next one terminates it. A durable guest
+// has a volume, and lasts until its service removes it; see Keeper.Launch.
 package serviceguest
 
 import (
@@ -12,6 +13,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -32,6 +34,8 @@ type Options struct {
 	DB     *store.DB
 	Zones  func() []string
 	Policy place.Policy
+
+	PublicRange netip.Prefix // see cloud.Site
 
 	// Attach connects to a port of a running instance.
 	Attach func(ctx context.Context, i cloud.Instance, port string) (io.ReadWriteCloser, error)
@@ -119,7 +123,7 @@ func (k *Keeper) sweep(ctx context.Context) error {
 			err = errors.Join(err, readErr)
 			k.mu.Lock()
 			for _, i := range instances {
-				if k.guests[i.ID] == nil && !i.Ending() {
+				if k.guests[i.ID] == nil && !i.Ending() && i.Disposable() {
 					k.ending[i.ID] = "the front end has restarted"
 				}
 			}

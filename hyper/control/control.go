@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"time"
 )
 
@@ -23,6 +24,16 @@ type Identity struct {
 	Hostname string
 	MAC      string
 	CA       string // PEM of the cloud's CA for AWS's host names
+
+	Peer *PeerLink `json:",omitempty"` // of a durable guest
+}
+
+// A PeerLink is a second interface, which leads only to Network.
+type PeerLink struct {
+	MAC     string
+	Address netip.Prefix
+	Gateway netip.Addr
+	Network netip.Prefix
 }
 
 const (

@@ -30,7 +30,8 @@ type functions struct {
 func newFunctions(f *FrontEnd, policy place.Policy) functions {
 	simulated := f.opt.Simulated
 	fn := functions{guests: serviceguest.New(serviceguest.Options{DB: f.db, Zones: f.zones.Names, Policy: policy,
-		Attach: f.Guests.Attach, Supervisor: f.Disks.Images.AddSupervisor, Simulated: simulated})}
+		Attach: f.Guests.Attach, Supervisor: f.Disks.Images.AddSupervisor, Simulated: simulated,
+		PublicRange: f.cfg.Site.PublicRange})}
 	fn.http = &lambda.HTTP{ConsoleURL: f.cfg.ConsoleURL, OwnHosts: certifiesURLs(f.cfg)}
 	fn.providers = cloudformation.NewInvoker(f.hasAWSNames)
 	connect := f.opt.Development.Functions

@@ -5,15 +5,21 @@ import (
 )
 
 // A ServiceGuest is what makes an instance one that eucad runs for a service. It belongs to its tenant's companion
-// account, boots from packs, and has only a scratch disk, so it is replaced rather than moved or recovered.
+// account, and boots from packs. Unless it is Durable, it has only a scratch disk, and is replaced rather than moved.
 type ServiceGuest struct {
 	Tenant   string // the account that it works for
-	Service  string // "lambda"
+	Service  string // "lambda", "rds"
 	Resource string `json:",omitempty"` // the ARN of what it serves; "" while it is a spare
+
+	// Durable says that it has a volume. It then migrates and fails over like any instance, and outlives front ends.
+	Durable bool `json:",omitempty"`
 
 	Pack  string        `json:",omitempty"` // its runtime; "" if it needs only BasePack
 	Disks []ServiceDisk `json:",omitempty"`
 }
+
+// Disposable reports whether i is a service guest that holds no data.
+func (i *Instance) Disposable() bool { return i.Service != nil && !i.Service.Durable }
 
 // ServiceGuestType is the instance type of all service guests, whatever their size.
 const ServiceGuestType = "service"

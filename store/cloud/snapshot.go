@@ -41,6 +41,8 @@ type Snapshot struct {
 
 	KeyByAlias bool `json:",omitempty"` // see DiskKey
 
+	Service string `json:",omitempty"` // as its volume's
+
 	Vendor Vendor `json:",omitzero"` // of one that the operator published
 
 	Direct *DirectWrite `json:",omitempty"` // of one that EBS's direct APIs write

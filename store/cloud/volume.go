@@ -72,6 +72,8 @@ type Volume struct {
 	Created    time.Time
 	Late       string `json:",omitempty"` // what it waits for, once that takes longer than usual
 
+	Service string `json:",omitempty"` // of a service guest's volume: "rds", which charges the tenant for it
+
 	// InitializationRate is what the owner asked for, in MiB/s. Blocks arrive as fast as they can.
 	InitializationRate int64 `json:",omitempty"`
 

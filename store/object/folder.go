@@ -49,19 +49,29 @@ func (f Folder) List(ctx context.Context) (map[string]int64, error) {
 
 // versions returns the files whose names begin with prefix.
 func (f Folder) versions(ctx context.Context, prefix string) (all []Version, err error) {
+	err = f.Scan(ctx, prefix, "", func(v Version) bool {
+		all = append(all, v)
+		return true
+	})
+	return all, err
+}
+
+// Scan yields the files whose names begin with prefix and sort after another, in order, until yield returns false.
+func (f Folder) Scan(ctx context.Context, prefix, after string, yield func(Version) bool) error {
 	b := f.bucket()
-	for q, more := (Query{Prefix: f.prefix + prefix, Most: 1000}), b != nil; more; {
+	for q, more := (Query{Prefix: f.prefix + prefix, After: f.prefix + after, Most: 1000}), b != nil; more; {
 		l, err := f.s.List(ctx, b, q)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for _, v := range l.Versions {
-			v.Name = strings.TrimPrefix(v.Name, f.prefix)
-			all = append(all, v)
+			if v.Name = strings.TrimPrefix(v.Name, f.prefix); !yield(v) {
+				return nil
+			}
 		}
 		q.After, more = l.Last, l.More
 	}
-	return all, nil
+	return nil
 }
 
 // Put stores a file durably, in place of any with the same name.
@@ -123,17 +133,20 @@ func (f Folder) Copy(ctx context.Context, name string, from Folder, source strin
 	return f.Put(ctx, name, r, size)
 }
 
-// Delete deletes a file, if it exists.
-func (f Folder) Delete(ctx context.Context, name string) error {
-	return f.delete(ctx, Target{Name: name})
+// Delete deletes files, if they exist, in one transaction.
+func (f Folder) Delete(ctx context.Context, names ...string) error {
+	var targets []Target
+	for _, name := range names {
+		targets = append(targets, Target{Name: name})
+	}
+	return f.delete(ctx, targets...)
 }
 
-func (f Folder) delete(ctx context.Context, t Target) error {
+func (f Folder) delete(ctx context.Context, targets ...Target) error {
 	b := f.bucket()
 	if b == nil {
 		return nil
 	}
-	t.Name = f.prefix + t.Name
 	return f.s.write(ctx, func(tx *tx) (err error) {
 		if tx.Dialect() == sqldb.SQLite { // a small file is in the index, and may be a log's plaintext from before 0.12
 			if err := tx.Script(`PRAGMA secure_delete = ON`); err != nil {
@@ -141,8 +154,13 @@ func (f Folder) delete(ctx context.Context, t Target) error {
 			}
 			defer func() { err = errors.Join(err, tx.Script(`PRAGMA secure_delete = OFF`)) }()
 		}
-		_, err = tx.delete(b, Unversioned, t)
-		return err
+		for _, t := range targets {
+			t.Name = f.prefix + t.Name
+			if _, err := tx.delete(b, Unversioned, t); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 

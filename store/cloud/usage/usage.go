@@ -52,6 +52,10 @@ const (
 	LambdaRequests = "lambda-requests"
 	LambdaDuration = "lambda-duration" // noted as MiB of memory times milliseconds
 
+	DBInstance = "db-instance" // a standby counts as another
+	DBStorage  = "db-storage"
+	DBSnapshot = "db-snapshot" // by the size of its volume
+
 	SSMCommands = "ssm-commands" // one for each instance that is sent one
 	SSMSessions = "ssm-sessions"
 
@@ -93,6 +97,7 @@ var units = map[string]struct {
 	SQSRequests: {"requests", 1}, SNSRequests: {"requests", 1}, Events: {"requests", 1},
 	SSMCommands: {"requests", 1}, SSMSessions: {"requests", 1},
 	LambdaRequests: {"requests", 1}, LambdaDuration: {"GiB-seconds", 1024 * 1000},
+	DBInstance: {"hours", hourMS}, DBStorage: {"GiB-hours", hourMS}, DBSnapshot: {"GiB-hours", hourMS},
 	LogIngestion: {"GiB", gib}, LogStorage: {"GiB-hours", gib * hourMS},
 	Metrics: {"hours", 1}, CloudWatchRequests: {"requests", 1},
 }

@@ -146,6 +146,15 @@ func GivePublic(ctx context.Context, tx store.Tx, n *cloud.Interface, ofCloud ne
 	return Addresses.Add(ctx, tx, cloud.NewAutoAddress(n, r, ip))
 }
 
+// SetWantsPublic stores whether an interface gets a public address by itself, and takes back one that it no longer wants.
+func SetWantsPublic(ctx context.Context, tx store.Tx, n *cloud.Interface, wants bool) error {
+	n.WantsPublic = wants
+	if err := Interfaces.Put(ctx, tx, *n); err != nil || wants {
+		return err
+	}
+	return giveBackPublic(ctx, tx, n.ID)
+}
+
 // giveBackPublic gives back the public addresses that an interface got by
 // itself. Elastic IPs stay.
 func giveBackPublic(ctx context.Context, tx store.Tx, eni string) error {

@@ -131,7 +131,8 @@ func AddBackupSnapshots(ctx context.Context, tx store.Tx, volumes []cloud.Volume
 		default:
 			s := cloud.Snapshot{ID: cloud.NewID("snap"), AccountID: v.AccountID, State: cloud.SnapshotPending,
 				VolumeID: v.ID, Zone: v.Zone, SizeGiB: v.SizeGiB, SizeBytes: v.SizeGiB << 30, Group: group, Key: v.Key,
-				KMSKey: v.KMSKey, Description: "Created by eucad backup; the next backup replaces it", Created: tx.Now()}
+				KMSKey: v.KMSKey, Description: "Created by eucad backup; the next backup replaces it", Created: tx.Now(),
+				Service: v.Service}
 			if err := Snapshots.Put(ctx, tx, s); err != nil {
 				return out, err
 			}

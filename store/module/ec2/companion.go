@@ -3,6 +3,7 @@ package ec2
 import (
 	"cmp"
 	"context"
+	"net/netip"
 	"slices"
 
 	"eucad/store"
@@ -32,6 +33,38 @@ func EnsureCompanion(ctx context.Context, tx store.Tx, tenant *cloud.Account, zo
 	return a, tx.PutTag(ctx, a.ID, cloud.Tag{ResourceID: n.Vpc.ID, Key: cloud.AWSNamesTag, Value: cloud.AWSNamesGlobal})
 }
 
+// PeerNetwork has the addresses at which durable service guests reach each other. AWS keeps this block for the same
+// purpose, so tenants' VPCs do not use it.
+var PeerNetwork = netip.MustParsePrefix("198.19.0.0/16")
+
+// EnsurePeerSubnet returns a companion's subnet of PeerNetwork in a zone, and creates it with its VPC if necessary.
+// That VPC leads nowhere else, and no rule of the tenant applies in it.
+func EnsurePeerSubnet(ctx context.Context, tx store.Tx, companion, zone string) (s cloud.Subnet, _ error) {
+	vpcs, err := Vpcs.List(ctx, tx, companion)
+	if err != nil {
+		return s, err
+	}
+	at := slices.IndexFunc(vpcs, func(v cloud.Vpc) bool { return v.CIDR == PeerNetwork })
+	if at < 0 {
+		n := cloud.NewNetwork(companion, PeerNetwork)
+		if err := AddNetwork(ctx, tx, &n); err != nil {
+			return s, err
+		}
+		return EnsurePeerSubnet(ctx, tx, companion, zone)
+	}
+	have, err := SubnetsOfVpc(ctx, tx.Rx, vpcs[at].ID)
+	if n := slices.IndexFunc(have, func(s cloud.Subnet) bool { return s.Zone == zone }); n >= 0 {
+		return have[n], nil
+	}
+	if err != nil {
+		return s, err
+	}
+	s = cloud.DefaultSubnets(vpcs[at], have, []string{zone})[0]
+	s.Default, s.MapPublic = false, false
+	err = AddSubnet(ctx, tx, vpcs[at], &s)
+	return s, err
+}
+
 var liveInstances = Instances.Where("account_id = ? AND state <> 'terminated'")
 
 // ServiceGuests returns those of a companion that are not terminated.
@@ -49,7 +82,7 @@ func EndServiceGuest(ctx context.Context, tx store.Tx, id, why string) error {
 	return EndInstanceNow(ctx, tx, &i, &cloud.StateReason{Code: code, Message: code + ": " + why})
 }
 
-// followTenant ends the service guests of a suspended account, because its functions could otherwise keep running.
+// followTenant ends the disposable guests of a suspended account, because its functions could otherwise keep running.
 func followTenant(ctx context.Context, tx store.Tx, account string, s store.Suspension) error {
 	if s == store.Resumed {
 		return nil
@@ -60,7 +93,7 @@ func followTenant(ctx context.Context, tx store.Tx, account string, s store.Susp
 		return cmp.Or(err, findErr)
 	}
 	guests, err := ServiceGuests(ctx, tx, companion.ID)
-	for _, i := range slices.DeleteFunc(guests, func(i cloud.Instance) bool { return i.Ending() }) {
+	for _, i := range slices.DeleteFunc(guests, func(i cloud.Instance) bool { return i.Ending() || !i.Disposable() }) {
 		err = cmp.Or(err, EndServiceGuest(ctx, tx, i.ID, "its tenant is suspended"))
 	}
 	return err

@@ -140,7 +140,7 @@ func AddSnapshot(ctx context.Context, tx store.Tx, v cloud.Volume, text, group s
 	}
 	s = cloud.Snapshot{ID: cloud.NewID("snap"), AccountID: v.AccountID, State: cloud.SnapshotPending, VolumeID: v.ID,
 		Zone: v.Zone, SizeGiB: v.SizeGiB, SizeBytes: v.SizeGiB << 30, Description: text, Group: group, Key: v.Key,
-		KMSKey: v.KMSKey, Created: tx.Now()}
+		KMSKey: v.KMSKey, Created: tx.Now(), Service: v.Service}
 	return s, Snapshots.Add(ctx, tx, s)
 }
 
@@ -175,7 +175,7 @@ func CopySnapshot(
 	}
 	s = cloud.Snapshot{ID: cloud.NewID("snap"), AccountID: account, State: cloud.SnapshotPending, Hash: from.Hash,
 		CopyOf: from.Content(), Frozen: true, SizeGiB: from.SizeGiB, SizeBytes: from.SizeBytes, Description: text,
-		Created: tx.Now()}
+		Created: tx.Now(), Service: from.Service}
 	if e.Enabled || from.Encrypted() {
 		s.Hash, s.KMSKey, s.PlainCopy = "", e.KMSKey, !from.Encrypted()
 		if s.Key, err = deriveDiskKey(ctx, tx.Rx, from.DiskKey(), e.KMSKey); err != nil {

@@ -59,7 +59,7 @@ func instanceHolds(i *cloud.Instance) usage.Event {
 
 func volumeHolds(v *cloud.Volume) usage.Event {
 	if v.Type == cloud.InstanceStore || v.State == cloud.VolumeDeleting || v.State == cloud.VolumeError ||
-		v.Recycled.InSafetyNet() {
+		v.Recycled.InSafetyNet() || v.Service != "" {
 		return usage.Event{}
 	}
 	return usage.Event{Kind: usage.Kind{What: usage.Volume, Type: v.Type, Zone: v.Zone}, N: v.SizeGiB}
@@ -67,7 +67,7 @@ func volumeHolds(v *cloud.Volume) usage.Event {
 
 func snapshotHolds(s *cloud.Snapshot) usage.Event {
 	// Nobody pays for a published image.
-	if s.State != cloud.SnapshotCompleted || s.AccountID == "" || s.Recycled.InSafetyNet() {
+	if s.State != cloud.SnapshotCompleted || s.AccountID == "" || s.Recycled.InSafetyNet() || s.Service != "" {
 		return usage.Event{}
 	}
 	return usage.Event{Kind: usage.Kind{What: usage.Snapshot}, N: s.SizeGiB}
