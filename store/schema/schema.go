@@ -24,6 +24,7 @@ import (
 	"eucad/store/module/logs"
 	"eucad/store/module/outbox"
 	"eucad/store/module/rbin"
+	"eucad/store/module/rds"
 	"eucad/store/module/route53"
 	"eucad/store/module/secretsmanager"
 	"eucad/store/module/sns"
@@ -37,7 +38,8 @@ func Modules() []store.Module {
 	return []store.Module{ec2.Module, iam.Module, kms.Module, ssm.Module, secretsmanager.Module, console.Module,
 		outbox.Module, events.Module, sqs.Module, sns.Module,
 		route53.Module, acm.Module, cloudwatch.Module, autoscaling.Module,
-		elb.Module, logs.Module, dlm.Module, rbin.Module, cloudformation.Module, lambda.Module, deletion.Module}
+		elb.Module, logs.Module, dlm.Module, rbin.Module, cloudformation.Module, lambda.Module, rds.Module,
+		deletion.Module}
 }
 
 // Encrypting returns the modules that keep values under KMS keys.
