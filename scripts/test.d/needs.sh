@@ -28,13 +28,16 @@ need_distros() { scripts/image/trixie --server >/dev/null; }
 need_selinux() { scripts/image/selinux >/dev/null && scripts/image/trixie >/dev/null; }
 need_stock() { scripts/image/stock >/dev/null; }
 
-need_packs() {
+need_packs() { build_packs base python3.13 nodejs26.x; }
+need_engines() { build_packs base postgres17 mysql8.0; }
+
+build_packs() {
 	local name file
 	command -v micromamba >/dev/null || return 0 # the tests say why they skip
 	# shellcheck disable=SC2046 # a list of names
 	packages $(scripts/image/pack --packages)
 	mkdir -p "$build/packs"
-	for name in base python3.13 nodejs26.x; do
+	for name; do
 		file=$build/packs/$name.pack
 		if [ ! -e "$file" ] || [ -n "$(find scripts/image/pack* -newer "$file")" ]; then
 			scripts/image/pack --build "$build/image" "$name" "$file"

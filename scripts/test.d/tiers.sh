@@ -25,6 +25,7 @@ site      | long   | guests hosts distros proxy selinux | net/linux roles/comman
 slurm     | long   | guests slurm | roles/node/lend *slurm* | Real Slurm lends nodes, takes them back despite faults, and bursts into the cloud
 workloads | long   | guests hosts browser tofu kubernetes workloads plugin | api/imds hyper/disk hyper/guestsetup hyper/libvirt roles/node roles/frontend/transfer scripts/image/debian* scripts/test.d/kubernetes.sh docs/*kubernetes* | Unchanged software in Debian guests, Kubernetes, imported machines, TPMs, site networks, hibernation, frozen snapshots
 functions | long   | guests packs cdk tofu | api/lambda api/serviceguest hyper/control hyper/libvirt roles/supervisor scripts/image/pack* scripts/e2e/function* | Lambda functions in real guests: each runtime, faults, OpenTofu and the CDK
+databases | long   | guests hosts engines cdk tofu | api/rds api/serviceguest store/module/rds roles/supervisor scripts/image/pack* scripts/e2e/database* | PostgreSQL and MySQL, alone and in real guests: restores, failovers under faults, OpenTofu and the CDK
 long      | long   | clients pooler resolved browser glewlwyd tofu guests | api/cloudformation api/console/cache api/integration/growth api/query roles/frontend/control roles/frontend/deliver roles/replay roles/sim store/backup store/migrate store/module store/object store/sql store/traffic scripts/model | Longer random tests and simulations, the growth of costs, upgrades from each release, all APIs on PostgreSQL, tests that wait for minutes
 soak      | long   | tofu browser guests hosts | hyper/libvirt net/linux roles/cluster roles/node store/base/crash scripts/e2e/crash* | The guests tier in full size, with six times as many crash points
 slowrace  | long   | clients | hyper/disk net/linux net/nft api/console/integration roles/command roles/loop roles/replay roles/sim store/backup | The race detector on the network driver, disk images, backups, commands, the console, simulations, clients, bulk tests and packages without concurrency
@@ -189,6 +190,7 @@ tier_install() { timed "testing installations" run_required install; }
 tier_guides() { timed "following the manual" run_required guides; }
 tier_site() { timed "sharing the hosts of a site" run_required site; }
 tier_slurm() { timed "sharing nodes with Slurm" run_required slurm; }
+tier_databases() { timed "running databases" run_required databases; }
 tier_functions() { timed "running functions in real guests" run_required functions; }
 tier_soak() { tier_guests; }
 

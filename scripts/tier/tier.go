@@ -35,6 +35,7 @@ const (
 
 	Workloads Tier = "workloads"
 	Functions Tier = "functions"
+	Databases Tier = "databases"
 )
 
 func current() Tier { return Tier(os.Getenv("EUCAD_TIER")) }
