@@ -1,0 +1,8 @@
+package observe
+
+import (
+	"errors"
+	"os"
+)
+
+func punchHole(*os.File, int64) error { return errors.ErrUnsupported }
