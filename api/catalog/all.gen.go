@@ -22,6 +22,7 @@ var All = []API{
 	{"logs", "logs", "cloudwatch_logs", "json", "2014-03-28", "Logs_20140328", "", "", ""},
 	{"cloudwatch", "monitoring", "cloudwatch", "json", "2010-08-01", "GraniteServiceVersion20100801", "http://monitoring.amazonaws.com/doc/", "1.0", "query cbor"},
 	{"rbin", "rbin", "rbin", "rest-json", "2021-06-15", "", "", "", ""},
+	{"rds", "rds", "rds", "query", "2014-10-31", "", "http://rds.amazonaws.com/doc/", "", ""},
 	{"route53", "route53", "route_53", "rest-xml", "2013-04-01", "", "https://route53.amazonaws.com/doc/", "", ""},
 	{"s3", "s3", "s3", "rest-xml", "2006-03-01", "", "", "", ""},
 	{"secretsmanager", "secretsmanager", "secrets_manager", "json", "2017-10-17", "secretsmanager", "", "", ""},

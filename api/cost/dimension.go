@@ -26,6 +26,7 @@ const (
 	events  = "CloudWatch Events"
 	ssm     = "AWS Systems Manager"
 	lambda  = "AWS Lambda"
+	rds     = "Amazon Relational Database Service"
 
 	cloudwatch = "AmazonCloudWatch"
 )
@@ -58,6 +59,9 @@ var lines = map[[2]string]struct{ service, usageType string }{
 	{usage.Events}:                  {events, "Event-64K-Chunks"},
 	{usage.LambdaRequests}:          {lambda, "Request"},
 	{usage.LambdaDuration}:          {lambda, "Lambda-GB-Second"},
+	{usage.DBInstance}:              {rds, "InstanceUsage:"},
+	{usage.DBStorage}:               {rds, "RDS:GP2-Storage"},
+	{usage.DBSnapshot}:              {rds, "RDS:ChargedBackupUsage"},
 	{usage.SSMCommands}:             {ssm, "RunCommand-Invocations"},
 	{usage.SSMSessions}:             {ssm, "SessionManager-Sessions"},
 	{usage.Metrics}:                 {cloudwatch, "CW:MetricMonitorUsage"},

@@ -26,7 +26,7 @@ var identityARN = lazy.Regexp(
 
 // managedVia has the services with an AWS managed key, and the service through which each key is used.
 var managedVia = func() map[string]string {
-	via := map[string]string{"ebs": "ec2", "s3": "s3", "sns": "sns"}
+	via := map[string]string{"ebs": "ec2", "rds": "rds", "s3": "s3", "sns": "sns"}
 	for _, m := range schema.Encrypting() {
 		via[m.Name] = m.Name
 	}

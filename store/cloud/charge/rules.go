@@ -112,7 +112,7 @@ var limitCodes = map[string]string{
 	"iam": "LimitExceeded", "autoscaling": "LimitExceeded", "monitoring": "LimitExceeded", "sqs": "OverLimit",
 	"s3": "ServiceQuotaExceededException", "ebs": "ServiceQuotaExceededException",
 	"rbin": "ServiceQuotaExceededException", "sns": "Throttled", "elasticloadbalancing": "Throttling",
-	"lambda": "CodeStorageExceededException",
+	"lambda": "CodeStorageExceededException", "rds": "StorageQuotaExceeded",
 }
 
 func (l *Ledger) check(w *Write, a *account, e Effect, logged float64) error {

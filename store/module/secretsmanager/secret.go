@@ -26,7 +26,11 @@ type Secret struct {
 	Deleted, Expires time.Time `json:",omitzero"` // the recovery window
 
 	Rotation Rotation `json:",omitzero"`
+	Owner    Owner    `json:",omitzero"`
 }
+
+// An Owner is the resource of another service that sets a secret's value, and with which the secret is deleted.
+type Owner struct{ Service, ID string }
 
 // due returns when s is next destroyed or rotated, or the zero time. The column expires has it.
 func (s *Secret) due() time.Time {
