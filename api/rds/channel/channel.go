@@ -1,4 +1,6 @@
-package server
+// Package channel is what the front end and a database's supervisor say to each other over the control channel. A guest
+// keeps its supervisor across upgrades of eucad, so paths and fields may only be added.
+package channel
 
 import (
 	"crypto/sha256"
@@ -10,8 +12,7 @@ import (
 	"eucad/api/rds/engine"
 )
 
-// The paths of the control channel. All take POST. A guest keeps its supervisor across upgrades of eucad, so paths and
-// fields may only be added.
+// The paths. All take POST, with JSON unless it says otherwise.
 const (
 	ApplyPath   = "/apply"     // a Desired
 	StatusPath  = "/status"    // a Status; answers with the first that differs
@@ -39,10 +40,11 @@ type Desired struct {
 	Database string // a volume that has another one's is a restored copy
 	Epoch    uint64 // a server refuses one that is older than its volume's
 	Role     Role
+	New      bool // only then may a blank volume get an empty database
 	engine.Settings
 
-	// Partner is the primary of the standby, or the standby of a primary. A primary with Settings.Standby needs a lease
-	// from it. Term grows whenever that is set.
+	// Partner is the primary of the standby, or the standby of a primary. A primary asks it for leases, and needs one
+	// while Settings.Standby is set. Term grows whenever that is set.
 	Partner netip.Addr
 	Term    uint64
 
@@ -87,6 +89,9 @@ type Status struct {
 	NeedsSpace bool   `json:",omitempty"`
 	Full       bool   `json:",omitempty"`
 
+	Hangs       bool `json:",omitempty"` // its engine runs, but has not answered for long
+	VolumeFails bool `json:",omitempty"`
+
 	// Of a replica:
 	CaughtUp      bool   `json:",omitempty"`
 	Broken        string `json:",omitempty"`
@@ -108,7 +113,8 @@ type Cursor struct {
 // ends.
 type LogRequest struct{ After Cursor }
 
-// A Piece is the first line of a piece of the log. The rest is compressed, and encrypted with a key on the volume.
+// A Piece is the first line of a piece of the log. The rest is a part of one file, compressed, and encrypted with a key
+// on the volume. So the archive is useless without a snapshot, and without that one's KMS key.
 type Piece struct {
 	End   Cursor
 	Bytes int64     // of log
