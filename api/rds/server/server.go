@@ -21,6 +21,7 @@ import (
 
 	"eucad/api/rds/channel"
 	"eucad/api/rds/engine"
+	"eucad/api/rds/server/observe"
 )
 
 // A Config is what a Server works with.
@@ -78,6 +79,7 @@ func New(c Config) (*Server, error) {
 	handle(s, channel.FlushPath, func(context.Context, any) (any, error) { return signal(s.flush), nil })
 	s.HandleFunc(channel.LogPath, s.serveLog)
 	s.HandleFunc(channel.RestorePath, s.receiveLog)
+	observe.Register(s.ServeMux, s.Host, s.State)
 	return s, nil
 }
 
@@ -123,7 +125,8 @@ func (s *Server) Run(ctx context.Context) error {
 	defer s.Engine.Kill()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.lease.answer(ctx) })
-	for _, loop := range []func(context.Context){s.reconcile, s.guard, s.watchEngine, s.watchVolume} {
+	trimLogs := func(ctx context.Context) { observe.Run(ctx, s.Host) }
+	for _, loop := range []func(context.Context){s.reconcile, s.guard, s.watchEngine, s.watchVolume, trimLogs} {
 		g.Go(func() error {
 			loop(ctx)
 			return nil
