@@ -57,6 +57,7 @@ var Model = &protocol.Model{
 		{Code: "InsufficientDBInstanceCapacity", Status: 400},
 		{Code: "InsufficientStorageClusterCapacity", Status: 400},
 		{Code: "IntegrationNotFoundFault", Status: 404},
+		{Code: "InvalidDBClusterAutomatedBackupStateFault", Status: 400},
 		{Code: "InvalidDBClusterEndpointStateFault", Status: 400},
 		{Code: "InvalidDBClusterSnapshotStateFault", Status: 400},
 		{Code: "InvalidDBClusterStateFault", Status: 400},

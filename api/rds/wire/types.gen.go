@@ -575,6 +575,38 @@ type DBClusterAssociatedRole struct {
 	FeatureName *string
 }
 
+// DBClusterAutomatedBackup is AWS's type of that name.
+type DBClusterAutomatedBackup struct {
+	AllocatedStorage                 *int64
+	AvailabilityZones                []string `element:"AvailabilityZone"`
+	AwsBackupRecoveryPointArn        *string
+	BackupRetentionPeriod            *int64
+	ClusterCreateTime                *time.Time
+	DBClusterArn                     *string
+	DBClusterAutomatedBackupsArn     *string
+	DBClusterIdentifier              *string
+	DbClusterResourceId              *string
+	Engine                           *string
+	EngineMode                       *string
+	EngineVersion                    *string
+	IAMDatabaseAuthenticationEnabled *bool
+	Iops                             *int64
+	KmsKeyId                         *string
+	LicenseModel                     *string
+	MasterUsername                   *string
+	Port                             *int64
+	PreferredBackupWindow            *string
+	Region                           *string
+	RestoreWindow                    *RestoreWindow
+	Status                           *string
+	StorageEncrypted                 *bool
+	StorageEncryptionType            *string
+	StorageThroughput                *int64
+	StorageType                      *string
+	TagList                          []Tag `element:"Tag"`
+	VpcId                            *string
+}
+
 // DBClusterEndpoint is AWS's type of that name.
 type DBClusterEndpoint struct {
 	CustomEndpointType                  *string
@@ -957,6 +989,16 @@ type DBSubnetGroup struct {
 	VpcId                    *string
 }
 
+// DeleteDBClusterAutomatedBackupInput holds the parameters of DeleteDBClusterAutomatedBackup.
+type DeleteDBClusterAutomatedBackupInput struct {
+	DbClusterResourceId *string `required:"true"`
+}
+
+// DeleteDBClusterAutomatedBackupOutput is the answer of DeleteDBClusterAutomatedBackup.
+type DeleteDBClusterAutomatedBackupOutput struct {
+	DBClusterAutomatedBackup *DBClusterAutomatedBackup
+}
+
 // DeleteDBClusterInput holds the parameters of DeleteDBCluster.
 type DeleteDBClusterInput struct {
 	DBClusterIdentifier       *string `required:"true"`
@@ -1082,6 +1124,21 @@ type DescribeCertificatesOutput struct {
 	Certificates                     []Certificate `element:"Certificate"`
 	DefaultCertificateForNewLaunches *string
 	Marker                           *string `role:"page-token"`
+}
+
+// DescribeDBClusterAutomatedBackupsInput holds the parameters of DescribeDBClusterAutomatedBackups.
+type DescribeDBClusterAutomatedBackupsInput struct {
+	DBClusterIdentifier *string
+	DbClusterResourceId *string
+	Filters             []Filter `element:"Filter" max:"20"`
+	Marker              *string  `role:"page-token"`
+	MaxRecords          *int64   `max:"1000" min:"1" role:"page-size"`
+}
+
+// DescribeDBClusterAutomatedBackupsOutput is the answer of DescribeDBClusterAutomatedBackups.
+type DescribeDBClusterAutomatedBackupsOutput struct {
+	DBClusterAutomatedBackups []DBClusterAutomatedBackup `element:"DBClusterAutomatedBackup"`
+	Marker                    *string                    `role:"page-token"`
 }
 
 // DescribeDBClusterEndpointsInput holds the parameters of DescribeDBClusterEndpoints.
@@ -2326,8 +2383,8 @@ type Subnet struct {
 
 // Tag is AWS's type of that name.
 type Tag struct {
-	Key   *string
-	Value *string
+	Key   *string `max:"128"`
+	Value *string `max:"256"`
 }
 
 // TagSpecification is AWS's type of that name.

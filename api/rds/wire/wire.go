@@ -33,6 +33,8 @@ package wire
 //genwire:set Parameter.ParameterName required=true
 //genwire:set RestoreDBClusterToPointInTimeInput.RestoreType enum=full-copy,copy-on-write ignored=true
 //genwire:set ServerlessV2ScalingConfiguration.M*Capacity min=0 max=256
+//genwire:set Tag.Key max=128
+//genwire:set Tag.Value max=256
 
 // A marker of a log file is a position in it.
 //genwire:set DownloadDBLogFilePortion*.Marker role=
