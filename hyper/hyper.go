@@ -197,7 +197,7 @@ type Status struct {
 	// Volumes are the ids of the disks that it was last given of a volume server; List tells them.
 	Volumes []string
 
-	Service bool // its Machine has one; List tells it
+	Service, Disposable bool // as its Machine says; List tells them
 
 	CPU *cpumodel.CPU // drivers leave it nil; see CPUReporter
 }

@@ -1,12 +1,18 @@
 package hyper
 
-// A Service makes a Machine a service guest: it has no screen, and has a control port (attach.Control). Its disks hold
-// nothing that must be kept, and its state is never sent to another host. Xen cannot run it.
-//
-// A driver may start it from the saved state of an equal machine to whose control port nobody had attached.
+// A Service makes a Machine a service guest: it has one disk of its own, a control port (attach.Control), and neither a
+// screen nor a power button. Xen cannot run it.
 type Service struct {
 	Disks []SharedDisk
+
+	// Durable says that its own disk is a volume. Any other service guest holds nothing that must be kept, and is never
+	// sent to another host. A driver may start that from the saved state of an equal machine to whose control port nobody
+	// had attached.
+	Durable bool `json:",omitempty"`
 }
+
+// Disposable reports whether m is a service guest that is not Durable.
+func (m *Machine) Disposable() bool { return m.Service != nil && !m.Service.Durable }
 
 // A SharedDisk is a raw, read-only disk that many machines have.
 type SharedDisk struct {

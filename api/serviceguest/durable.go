@@ -47,6 +47,9 @@ func (k *Keeper) Launch(ctx context.Context, tx store.Tx, d Durable) (id string,
 	if err != nil {
 		return "", err
 	}
+	if subnets, err = d.Disk.reachableFrom(ctx, tx.Rx, subnets); err != nil {
+		return "", err
+	}
 	choice, subnet, err := k.place(ctx, tx, &d.Spec, subnets, others)
 	if err != nil {
 		return "", err
@@ -100,7 +103,7 @@ func isSupervisor(d cloud.ServiceDisk) bool { return d.Serial == "supervisor" }
 // Restart starts a stopped guest with a size. With upgrade, it gets the installed packs.
 func (k *Keeper) Restart(ctx context.Context, tx store.Tx, m *Machine, size Size, upgrade bool) error {
 	i := m.Instance
-	i.CPUs, i.MemoryMiB, i.Service = size.CPUs, size.MemoryMiB, new(*i.Service)
+	i.Type, i.CPUs, i.MemoryMiB, i.Service = size.instanceType(), size.CPUs, size.MemoryMiB, new(*i.Service)
 	i.Service.Disks = slices.Clone(i.Service.Disks)
 	if upgrade {
 		i.Service.Disks = nil

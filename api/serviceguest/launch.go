@@ -35,6 +35,16 @@ type Spec struct {
 type Size struct {
 	CPUs, MemoryMiB int
 	ScratchGiB      int64
+
+	SharedCores bool // also on a node that dedicates cores, as the t families do
+}
+
+// instanceType returns one that says only whether cloud.SharesCores.
+func (s Size) instanceType() string {
+	if s.SharedCores {
+		return "t3." + cloud.ServiceGuestType
+	}
+	return cloud.ServiceGuestType
 }
 
 // A Network puts a guest into its tenant's VPC, which shows only the interface.
@@ -122,7 +132,7 @@ func allow(limits *cloud.Limits, used int64, s *Spec) error {
 func newInstance(now time.Time, id, companion string, s *Spec) cloud.Instance {
 	return cloud.Instance{ID: id, AccountID: companion, ReservationID: cloud.NewID("r"), State: cloud.Pending, Boot: 1,
 		Since: now, Launched: now, Created: now, StatusSince: now,
-		Type: cloud.ServiceGuestType, Arch: "x86_64", CPUs: s.Size.CPUs, MemoryMiB: s.Size.MemoryMiB,
+		Type: s.Size.instanceType(), Arch: "x86_64", CPUs: s.Size.CPUs, MemoryMiB: s.Size.MemoryMiB,
 		RootDevice: scratchDevice, InstanceStore: true, ShutdownTerminates: true, NoAutoRecovery: true, NoReservation: true,
 		Service: &cloud.ServiceGuest{Tenant: s.Tenant, Service: s.Service, Pack: s.Pack, Resource: s.Resource}}
 }

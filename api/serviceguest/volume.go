@@ -3,6 +3,7 @@ package serviceguest
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"eucad/store"
 	"eucad/store/cloud"
@@ -15,7 +16,19 @@ type Disk struct {
 	Snapshot string // of the companion, and complete; "" for a blank volume
 	KMSKey   string // the ARN of a key that the tenant may use; "" for no encryption
 
-	Existing string // a volume that has lost its guest, in place of all that; it must be in the guest's zone
+	Existing string // a volume that has lost its guest, in place of all that
+}
+
+// reachableFrom returns the subnets in which a guest can have the disk.
+func (d *Disk) reachableFrom(ctx context.Context, rx store.Rx, subnets []cloud.Subnet) ([]cloud.Subnet, error) {
+	v, ok, err := ec2.Volumes.Find(ctx, rx, d.Existing)
+	if !ok {
+		return subnets, err
+	}
+	if subnets = slices.DeleteFunc(subnets, func(s cloud.Subnet) bool { return s.Zone != v.Zone }); len(subnets) == 0 {
+		return nil, cloud.Faultf("InvalidVolume.ZoneMismatch", "None of the subnets is in %s, where the data is.", v.Zone)
+	}
+	return subnets, nil
 }
 
 // addVolume gives a new guest a volume that outlives it, unless Remove ends it.

@@ -13,6 +13,12 @@ import (
 // PortName is the name of the virtio-serial port.
 const PortName = "org.eucad.control"
 
+// The serial numbers of a guest's own disk.
+const (
+	ScratchSerial = "scratch"
+	DataSerial    = "data" // of a durable guest
+)
+
 // Cmdline is the kernel's command line. Its last line saves an emulated guest a second of self-tests.
 const Cmdline = "console=ttyS0 quiet panic=-1 transparent_hugepage=madvise ipv6.disable_ipv6=1 tsc=nowatchdog " +
 	"cryptomgr.notests initcall_blacklist=crypto_kdf108_init no_timer_check"

@@ -259,7 +259,7 @@ func (d *Driver) start(ctx context.Context, m hyper.Machine) error {
 	}
 	defer d.abortStart(ctx, m)
 	crash.Before("start", m.ID)
-	if m.Service != nil {
+	if m.Disposable() {
 		err = d.startService(ctx, x, m)
 	} else {
 		err = d.create(ctx, x, m)

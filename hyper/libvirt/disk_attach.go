@@ -12,6 +12,7 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"eucad/hyper"
+	"eucad/hyper/control"
 	"eucad/store/base/crash"
 )
 
@@ -125,13 +126,20 @@ func (d *Driver) disks(ctx context.Context, dom golibvirt.Domain) (map[string]*l
 	if err != nil {
 		return nil, err
 	}
+	return disksByVolume(x.Disks), nil
+}
+
+func disksByVolume(disks []libvirtxml.DomainDisk) map[string]*libvirtxml.DomainDisk {
 	out := map[string]*libvirtxml.DomainDisk{}
-	for i := range x.Disks {
-		if s := x.Disks[i].Serial; len(s) > 3 {
-			out[s[:3]+"-"+s[3:]] = &x.Disks[i] // as serialOf has it
+	for i, x := range disks {
+		switch s := x.Serial; {
+		case s == control.DataSerial:
+			out[x.Source.Network.Name] = &disks[i]
+		case len(s) > 3 && !isPack(x):
+			out[s[:3]+"-"+s[3:]] = &disks[i] // as serialOf has it
 		}
 	}
-	return out, nil
+	return out
 }
 
 func (d *Driver) attachDisk(ctx context.Context, m hyper.Machine, disk hyper.Disk, dom golibvirt.Domain) error {

@@ -101,7 +101,7 @@ func status(r record) hyper.Status {
 // listed is status with what only List tells.
 func listed(r record) hyper.Status {
 	s := status(r)
-	s.Service = r.machine.Machine.Service != nil
+	s.Service, s.Disposable = r.machine.Machine.Service != nil, r.machine.Machine.Disposable()
 	for _, disk := range r.machine.Machine.Disks {
 		if disk.Epoch != 0 {
 			s.Volumes = append(s.Volumes, disk.ID)

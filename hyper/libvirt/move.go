@@ -398,19 +398,21 @@ func arrange(ours, theirs *libvirtxml.Domain) error {
 		to.Disks = slices.DeleteFunc(to.Disks, isSeed)
 	}
 	if theirs.UUID != ours.UUID || theirs.OS == nil || theirs.OS.Type == nil || from == nil ||
-		len(from.Disks) != len(to.Disks) || len(from.Interfaces) != len(to.Interfaces) || len(from.Videos) != 1 ||
-		len(from.RNGs) != 1 || from.MemBalloon == nil {
+		len(from.Disks) != len(to.Disks) || len(from.Interfaces) != len(to.Interfaces) ||
+		len(from.Videos) != len(to.Videos) || len(from.RNGs) != 1 || from.MemBalloon == nil {
 		return errOther
 	}
 	ours.OS.Type.Machine, to.Controllers = theirs.OS.Type.Machine, from.Controllers
-	to.Videos[0].Address, to.RNGs[0].Address = from.Videos[0].Address, from.RNGs[0].Address
-	to.MemBalloon.Address = from.MemBalloon.Address
+	to.RNGs[0].Address, to.MemBalloon.Address = from.RNGs[0].Address, from.MemBalloon.Address
+	for i := range to.Videos {
+		to.Videos[i].Address = from.Videos[i].Address
+	}
 	if len(from.Panics) > 0 { // started by eucad 0.7.0
 		to.Panics = []libvirtxml.DomainPanic{{Model: "isa"}}
 	}
 	for i, disk := range to.Disks {
 		at := slices.IndexFunc(from.Disks, func(o libvirtxml.DomainDisk) bool { return o.Serial == disk.Serial })
-		if at < 0 || disk.Source.Network == nil && !isSeed(disk) {
+		if at < 0 || disk.Source.Network == nil && !isSeed(disk) && !isPack(disk) {
 			return errOther
 		}
 		to.Disks[i].Address = from.Disks[at].Address

@@ -26,8 +26,11 @@ func adaptToService(d *libvirtxml.Domain, m hyper.Machine) {
 	x.Graphics, x.Videos = nil, nil
 	x.Channels[0].Target.VirtIO.Name = control.PortName
 
-	scratch := x.Disks[0]
-	scratch.Serial, x.Disks = "scratch", nil
+	own := x.Disks[0]
+	own.Serial, x.Disks = control.ScratchSerial, nil
+	if m.Service.Durable {
+		own.Serial = control.DataSerial
+	}
 	for n, shared := range m.Service.Disks {
 		disk := qemuDisk(m, hyper.Disk{ID: shared.Serial, Path: shared.Path, Format: "raw",
 			Target: "vd" + hyper.DiskLetters(n)})
@@ -35,7 +38,7 @@ func adaptToService(d *libvirtxml.Domain, m hyper.Machine) {
 		disk.Source.File.SecLabel = []libvirtxml.DomainDeviceSecLabel{{Model: "dac", Relabel: "no"}}
 		x.Disks = append(x.Disks, disk)
 	}
-	x.Disks = append(x.Disks, scratch)
+	x.Disks = append(x.Disks, own)
 
 	// Nothing is ever plugged in, and each PCIe port slows the boot, so all devices sit on the root bus.
 	slot := uint(1)
@@ -53,6 +56,11 @@ func adaptToService(d *libvirtxml.Domain, m hyper.Machine) {
 	x.RNGs[0].Address, x.MemBalloon.Address = next(), next()
 	x.Controllers = []libvirtxml.DomainController{{Type: "usb", Model: "none"},
 		{Type: "pci", Index: new(uint(0)), Model: "pcie-root"}, {Type: "virtio-serial", Address: next()}}
+}
+
+// isPack reports whether a disk is a hyper.SharedDisk.
+func isPack(x libvirtxml.DomainDisk) bool {
+	return x.Device == "disk" && x.ReadOnly != nil && !isSeed(x)
 }
 
 // openControl connects to the control port of a service guest. Before the first caller gets it, the guest may be saved

@@ -89,6 +89,7 @@ type machine struct {
 	Frozen    bool `json:",omitempty"`
 	Paused    bool `json:",omitempty"`
 	Service   bool `json:",omitempty"`
+	Durable   bool `json:",omitempty"`
 
 	CPU cpumodel.CPU `json:",omitzero"` // as last started
 
@@ -208,7 +209,7 @@ func lentAs(d hyper.Disk) string { return cmp.Or(d.Lease, d.ID) }
 // describe returns what the simulation keeps of m, stopped.
 func (d *Driver) describe(m hyper.Machine) *machine {
 	now := &machine{ID: m.ID, State: hyper.Stopped, Since: d.now(), CPUs: m.CPUs, MemoryMiB: m.MemoryMiB, Meta: m.Meta,
-		Service: m.Service != nil}
+		Service: m.Service != nil, Durable: m.Service != nil && m.Service.Durable}
 	for _, disk := range m.Disks {
 		now.Disks = append(now.Disks, diskFacts{lentAs(disk), disk.SizeBytes})
 	}
@@ -415,7 +416,7 @@ func (d *Driver) Host(ctx context.Context) (hyper.Host, error) {
 
 func (m *machine) status() hyper.Status {
 	return hyper.Status{ID: m.ID, State: m.State, Boot: m.Boot, Since: m.Since, Meta: m.Meta, Paused: m.Paused,
-		Service: m.Service}
+		Service: m.Service, Disposable: m.Service && !m.Durable}
 }
 
 func (m *machine) cancelStop() {

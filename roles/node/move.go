@@ -236,7 +236,7 @@ func (a *Agent) awaitIncoming(ctx context.Context, from, id string) (*machine, e
 
 func (a *Agent) receive(ctx context.Context, want plan.Machine, state io.Reader) error {
 	// resolve would only begin these downloads, and they would end with this call.
-	for _, hash := range []string{want.Kernel, want.Initrd} {
+	for _, hash := range want.SharedFiles() {
 		if hash == "" {
 			continue
 		}

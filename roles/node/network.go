@@ -123,16 +123,49 @@ func (n *network) hold(on bool) {
 	}
 }
 
-// has reports whether all these ports of a router are planned.
+// has reports whether all ports of a machine in a router are planned.
 func (n *network) has(router string, ids []string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	ports, _ := n.find(router, ids)
+	return len(ports) == len(ids)
+}
+
+// find returns those of a machine's ports that are planned, and their routers, of which its own is always the first.
+// Only a port that this one lacks is looked for in the others. n.mu is held.
+func (n *network) find(own string, ids []string) (ports []fabric.Port, routers []string) {
+	routers = []string{own}
 	for _, id := range ids {
-		if !slices.ContainsFunc(n.routers[router].Ports, func(p fabric.Port) bool { return p.ID == id }) {
-			return false
+		take := func(router string) bool {
+			all := n.routers[router].Ports
+			at := slices.IndexFunc(all, func(p fabric.Port) bool { return p.ID == id })
+			if at >= 0 {
+				ports = append(ports, all[at])
+			}
+			return at >= 0
+		}
+		if take(own) {
+			continue
+		}
+		for other := range n.routers {
+			if take(other) {
+				routers = append(routers, other)
+				break
+			}
 		}
 	}
-	return true
+	return ports, routers
+}
+
+// applyFor is apply, but ignores the failures of other routers.
+func (n *network) applyFor(ctx context.Context, routers []string) error {
+	err := n.apply(ctx)
+	for _, router := range routers {
+		if err := fabric.Concerns(err, router); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // snapshot adds the documents to a whole plan.
@@ -174,12 +207,14 @@ func (n *network) remake(ids map[string]bool) {
 	n.signal()
 }
 
-// changed notes that a router is to be applied again: its ports are open or closed. n.mu is held.
-func (n *network) changed(router string) {
+// changed notes that routers are to be applied again: their ports are open or closed. n.mu is held.
+func (n *network) changed(routers []string) {
 	n.want++
-	if r, ok := n.routers[router]; ok {
-		r.Rev = n.want
-		n.routers[router] = r
+	for _, id := range routers {
+		if r, ok := n.routers[id]; ok {
+			r.Rev = n.want
+			n.routers[id] = r
+		}
 	}
 }
 
@@ -309,29 +344,24 @@ func (n *network) config() (fabric.Config, standing, uint64) {
 	return c, n.standing, n.want
 }
 
-// ports returns the ports ids of a router, whose filters are then in place.
+// ports returns those of a machine in a router, whose filters are then in place.
 func (n *network) ports(ctx context.Context, router string, ids []string) ([]fabric.Port, error) {
 	if n.net == nil {
 		return nil, nil
 	}
 	n.mu.Lock()
-	var out []fabric.Port
+	out, routers := n.find(router, ids)
 	for _, id := range ids {
 		if n.closed[id] {
 			delete(n.closed, id)
-			n.changed(router)
-		}
-		for _, p := range n.routers[router].Ports {
-			if p.ID == id {
-				out = append(out, p)
-			}
+			n.changed(routers)
 		}
 	}
 	n.mu.Unlock()
 	if len(out) != len(ids) {
 		return nil, fmt.Errorf("router %s has %d of the %d planned ports", router, len(out), len(ids))
 	}
-	return out, fabric.Concerns(n.apply(ctx), router)
+	return out, n.applyFor(ctx, routers)
 }
 
 // unplug takes the ports of a machine that is gone out of the network.
@@ -343,9 +373,10 @@ func (n *network) unplug(ctx context.Context, router string, ids []string) error
 	for _, id := range ids {
 		n.closed[id] = true
 	}
-	n.changed(router)
+	_, routers := n.find(router, ids)
+	n.changed(routers)
 	n.mu.Unlock()
-	if err := fabric.Concerns(n.apply(ctx), router); err != nil {
+	if err := n.applyFor(ctx, routers); err != nil {
 		return fmt.Errorf("network of ports %v: %w", ids, err)
 	}
 	return nil

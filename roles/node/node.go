@@ -477,7 +477,7 @@ func (a *Agent) untrackMissing(named []plan.Machine) {
 		if have[id] {
 			continue
 		}
-		if m.known.State != hyper.Absent && !m.known.Service { // see removeServiceOrphans
+		if m.known.State != hyper.Absent && !m.known.Disposable { // see removeServiceOrphans
 			a.log.Warn("guest is no longer in the plan and is left untouched; see eucad orphan list", "instance", id)
 		}
 		a.untrack(id, m)

@@ -14,8 +14,8 @@ import (
 // know. They are left alone. Before its first plan, a host cannot tell, and has none.
 func (a *Agent) Orphans(ctx context.Context) ([]string, error) { return a.unplanned(ctx, false) }
 
-// unplanned returns either the service guests that the plan does not know, or the other machines.
-func (a *Agent) unplanned(ctx context.Context, service bool) ([]string, error) {
+// unplanned returns either the disposable service guests that the plan does not know, or the other machines.
+func (a *Agent) unplanned(ctx context.Context, disposable bool) ([]string, error) {
 	if a.opt.Driver == nil {
 		return nil, nil
 	}
@@ -30,7 +30,7 @@ func (a *Agent) unplanned(ctx context.Context, service bool) ([]string, error) {
 	}
 	var out []string
 	for _, s := range all {
-		if m := a.machines[s.ID]; (m == nil || m.kept) && s.Service == service {
+		if m := a.machines[s.ID]; (m == nil || m.kept) && s.Disposable == disposable {
 			out = append(out, s.ID)
 		}
 	}
@@ -50,7 +50,7 @@ func (a *Agent) RemoveOrphan(ctx context.Context, id string) error {
 	return a.removeUnplanned(ctx, id)
 }
 
-// removeServiceOrphans removes the service guests that a restored store does not know. They hold no data.
+// removeServiceOrphans removes the disposable service guests that a restored store does not know.
 func (a *Agent) removeServiceOrphans(ctx context.Context) {
 	for {
 		select {

@@ -97,7 +97,7 @@ func shutDown(ctx context.Context, d hyper.Driver, c clock.Clock, starting func(
 		var wg sync.WaitGroup
 		for n, s := range all {
 			force := late || s.Paused || s.State == hyper.Still // a frozen guest cannot react
-			if s.Service {                                      // it has nothing to save, and no power button
+			if s.Service {                                      // it has no power button, and survives a power failure
 				force = true
 			} else {
 				forced[s.ID] = force

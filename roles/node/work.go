@@ -365,7 +365,7 @@ func (a *Agent) resolve(ctx context.Context, m *hyper.Machine, had []string) err
 	m.Disks, m.MachineType, m.Baseline = slices.Clone(m.Disks), a.machineType(), a.baseline()
 	paths := []*string{&m.Kernel, &m.Initrd}
 	if m.Service != nil {
-		m.Service = &hyper.Service{Disks: slices.Clone(m.Service.Disks)}
+		m.Service = &hyper.Service{Disks: slices.Clone(m.Service.Disks), Durable: m.Service.Durable}
 		for i := range m.Service.Disks {
 			paths = append(paths, &m.Service.Disks[i].Path)
 		}

@@ -86,7 +86,7 @@ func NewMachine(s cloud.Site, r InstanceRows) Machine {
 	}
 	setHardware(&m.Machine, &i)
 	if i.Service != nil {
-		makeServiceGuest(&m, i.Service)
+		makeServiceGuest(&m, &i)
 	} else if !m.Ended {
 		m.Metadata = metadata(s, r)
 		addGuestSetup(&m, &r)

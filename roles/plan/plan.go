@@ -47,7 +47,7 @@ type Batch struct {
 type Machine struct {
 	hyper.Machine
 	VpcID    string
-	Ports    []string  // ids of its ports in the router VpcID, by device index
+	Ports    []string  // ids of its ports, by device index; only a service guest has one outside the router VpcID
 	Ended    bool      // the guest and its disks go
 	Since    time.Time // the instance is in its state, or was pending if it runs; statuses tell it again
 	Keep     []string  // disks (volume ids) that stay when it is Ended

@@ -44,7 +44,7 @@ func (r *Rescuer) drain(ctx context.Context) error {
 			for _, i := range on {
 				switch {
 				case closed && mustVacate(&i): // all at once: they have one deadline
-				case n.Drain == "", i.Service != nil: // a service guest leaves by itself
+				case n.Drain == "", i.Disposable(): // it leaves by itself
 					continue
 				case i.State == cloud.Stopped:
 				case i.State != cloud.Running || i.Next() != "" || i.Restarts() || i.Spot.Interrupted() || busy >= drainMost:
@@ -85,7 +85,7 @@ func (r *Rescuer) leave(ctx context.Context, tx store.Tx, id, node string) (rest
 		return "", err
 	case vacating(tx.Rx, &n) && mustVacate(&i):
 		return "", r.vacate(ctx, tx, i, &n)
-	case n.Drain == "" || i.Next() != "" || i.Imaging != "" || i.Service != nil:
+	case n.Drain == "" || i.Next() != "" || i.Imaging != "" || i.Disposable():
 		return "", nil
 	}
 	vols, err := ec2.VolumesOfInstance(ctx, tx.Rx, id)

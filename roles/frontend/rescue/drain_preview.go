@@ -54,7 +54,7 @@ func (r *Rescuer) rehearseDrain(
 			step.Action, step.Why = cloud.ActionLeave, "it is "+string(i.State)
 		case n.Lost:
 			step.Action, step.Why = cloud.ActionStay, "its node is unreachable"
-		case i.Service != nil:
+		case i.Disposable():
 			step.Action, step.Why = cloud.ActionLeave, "it is a service guest, which ends after its current calls"
 		case how == cloud.DrainStopped && i.State == cloud.Running && i.CheckStop() == nil:
 			step.Action = cloud.ActionStop
