@@ -43,6 +43,7 @@ type Zone struct {
 
 	Hosted       *hosted.Catalog // may be nil
 	Vpc, Account string
+	Peers        []string // see hosted.View
 }
 
 // A Server answers on some sockets.
@@ -115,7 +116,7 @@ func (s *Server) resolve(q *dns.Msg) *dns.Msg {
 // no referral.
 func (z *Zone) hosted(q *dns.Msg, steps *int) *dns.Msg {
 	if z.Hosted != nil {
-		view := hosted.View{Vpc: z.Vpc, Account: z.Account, Addrs: z.addrs, Steps: steps}
+		view := hosted.View{Vpc: z.Vpc, Account: z.Account, Peers: z.Peers, Addrs: z.addrs, Steps: steps}
 		if a := lookup(z.Hosted, view, q); a != nil && a.Authoritative {
 			return a
 		}

@@ -46,10 +46,10 @@ func (r *router) answer(cfg fabric.Router) error {
 	r.setOwners(cfg.Ports)
 	dns64 := dns64Clients(&cfg)
 	if r.zone == nil || !slices.Equal(r.zoned.Names, cfg.Names) || r.zoned.Domain != cfg.Domain ||
-		!reflect.DeepEqual(r.zoned.AWSNames, cfg.AWSNames) ||
+		!reflect.DeepEqual(r.zoned.AWSNames, cfg.AWSNames) || !slices.Equal(r.zoned.Peers, cfg.Peers) ||
 		!slices.Equal(r.zoned.CIDRs, cfg.CIDRs) || !slices.Equal(r.zone.DNS64, dns64) || r.zoned.Account != cfg.Account {
 		r.zoned, r.zone = cfg, zone(cfg, dns64)
-		r.zone.Hosted, r.zone.Vpc, r.zone.Account = r.f.opt.Hosted, cfg.ID, cfg.Account
+		r.zone.Hosted, r.zone.Vpc, r.zone.Account, r.zone.Peers = r.f.opt.Hosted, cfg.ID, cfg.Account, cfg.Peers
 	}
 	leases := make(map[uint32]dhcp.Lease, len(r.taps))
 	for id, index := range r.taps {

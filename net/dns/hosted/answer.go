@@ -14,6 +14,7 @@ import (
 // A View is who asks: a VPC and its account. The zero View is the public.
 type View struct {
 	Vpc, Account string
+	Peers        []string                       // the VPCs that Vpc is peered with
 	Addrs        func(name string) []netip.Addr // of the VPC's own names, for aliases of its endpoints; may be nil
 
 	// Steps, unless it is nil, adds up the work of the lookups for one question, which then share one limit.
@@ -40,6 +41,9 @@ func (c *Catalog) Lookup(v View, asked string, kind uint16) (Answer, bool) {
 	if q.view = v; v.Steps != nil {
 		q.steps = *v.Steps
 		defer func() { *v.Steps = q.steps }()
+	}
+	if db := c.data.Databases[q.name]; db != nil {
+		return q.database(db), true
 	}
 	if a, ok := q.cloudName(); ok {
 		return a, true

@@ -20,6 +20,7 @@ type Data struct {
 	Zones     map[string]*Zone     `json:",omitempty"` // by ID; a zone's sets are removed with it
 	Sets      map[string]Sets      `json:",omitempty"` // by the zone's ID
 	Balancers map[string]*Balancer `json:",omitempty"` // by name
+	Databases map[string]*Database `json:",omitempty"` // by name
 	Checks    map[string]*Check    `json:",omitempty"` // by ID
 	Hosts     map[string]*Host     `json:",omitempty"` // by name
 }
@@ -61,7 +62,7 @@ type Check struct {
 
 // Empty reports whether d changes nothing.
 func (d *Data) Empty() bool {
-	return d.Site == nil && len(d.Zones)+len(d.Sets)+len(d.Balancers)+len(d.Checks)+len(d.Hosts) == 0
+	return d.Site == nil && len(d.Zones)+len(d.Sets)+len(d.Balancers)+len(d.Databases)+len(d.Checks)+len(d.Hosts) == 0
 }
 
 // Merge applies a change to d, which shares no map with it afterwards.
@@ -71,6 +72,7 @@ func (d *Data) Merge(change Data) {
 	}
 	d.Zones = merge(d.Zones, change.Zones)
 	d.Balancers = merge(d.Balancers, change.Balancers)
+	d.Databases = merge(d.Databases, change.Databases)
 	d.Checks = merge(d.Checks, change.Checks)
 	d.Hosts = merge(d.Hosts, change.Hosts)
 	if d.Sets == nil {

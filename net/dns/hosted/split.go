@@ -34,6 +34,9 @@ func (d *Data) Split(limit int) []Data {
 	for name, b := range d.Balancers {
 		put(&room(0).Balancers, name, b)
 	}
+	for name, db := range d.Databases {
+		put(&room(0).Databases, name, db)
+	}
 	for name, h := range d.Hosts {
 		put(&room(0).Hosts, name, h)
 	}

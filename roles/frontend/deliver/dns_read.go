@@ -15,6 +15,7 @@ import (
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/elb"
+	"eucad/store/module/rds"
 	"eucad/store/module/route53"
 )
 
@@ -25,8 +26,10 @@ type dnsMaster struct {
 	rev    uint64
 	all    hosted.Data
 
-	assigned  map[string]string   // see hosted.Site
-	balancers map[string][]string // names by ARN
+	assigned   map[string]string   // see hosted.Site
+	balancers  map[string][]string // names by ARN
+	databases  map[string][]string // names by ID
+	databaseOf map[string]string   // IDs by name
 
 	unread  map[store.Kind][]string
 	unsent  hosted.Data
@@ -35,7 +38,7 @@ type dnsMaster struct {
 
 func newDNSMaster(site cloud.Site) *dnsMaster {
 	return &dnsMaster{site: site, all: newDNSData(), unsent: newDNSData(), balancers: map[string][]string{},
-		unread: map[store.Kind][]string{}}
+		databases: map[string][]string{}, databaseOf: map[string]string{}, unread: map[store.Kind][]string{}}
 }
 
 func newDNSData() (d hosted.Data) {
@@ -49,7 +52,7 @@ func (m *dnsMaster) follow(ctx context.Context, rx store.Rx, changes []store.Cha
 	for _, c := range changes {
 		switch c.Kind {
 		case route53.KindZone, route53.KindRecord, route53.KindChange, route53.KindDomain, route53.KindHealthCheck,
-			elb.KindLoadBalancer:
+			elb.KindLoadBalancer, rds.KindDatabase:
 			m.unread[c.Kind] = append(m.unread[c.Kind], c.ID)
 		case route53.KindStatus:
 			m.unread[route53.KindHealthCheck] = append(m.unread[route53.KindHealthCheck], c.ID)
@@ -69,7 +72,7 @@ func (m *dnsMaster) follow(ctx context.Context, rx store.Rx, changes []store.Cha
 	}{
 		{route53.KindDomain, m.readDomains}, {route53.KindZone, m.readZones}, {route53.KindRecord, m.readRecords},
 		{route53.KindHealthCheck, m.readChecks}, {elb.KindLoadBalancer, m.readBalancers},
-		{route53.KindChange, m.readChanges},
+		{rds.KindDatabase, m.readDatabases}, {route53.KindChange, m.readChanges},
 	} {
 		if ids, ok := m.unread[r.kind]; ok {
 			if err := r.read(ctx, rx, slices.Compact(slices.Sorted(slices.Values(ids)))); err != nil {
@@ -93,6 +96,7 @@ func (m *dnsMaster) listAll(ctx context.Context, rx store.Rx) error {
 	checks, err2 := route53.HealthChecks.All(ctx, rx)
 	balancers, err3 := elb.LoadBalancers.All(ctx, rx)
 	changes, err4 := route53.PendingChanges(ctx, rx)
+	databases, err5 := rds.ListDatabases(ctx, rx, false)
 	add := func(kind store.Kind, id string) { m.unread[kind] = append(m.unread[kind], id) }
 	add(route53.KindDomain, "")
 	for _, z := range zones {
@@ -107,7 +111,10 @@ func (m *dnsMaster) listAll(ctx context.Context, rx store.Rx) error {
 	for _, c := range changes {
 		add(route53.KindChange, c.ID)
 	}
-	return cmp.Or(err1, err2, err3, err4)
+	for _, d := range databases {
+		add(rds.KindDatabase, d.ID)
+	}
+	return cmp.Or(err1, err2, err3, err4, err5)
 }
 
 // replace sets or removes an entry, and notes that in unsent if hosts would see a difference.
