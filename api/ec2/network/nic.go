@@ -2,6 +2,7 @@ package network
 
 import (
 	"net/netip"
+	"strings"
 
 	"eucad/api/ec2/wire"
 	"eucad/net/balancer"
@@ -25,6 +26,7 @@ func (n *NIC) kind() string {
 		return "vpc_endpoint"
 	case n.Balancer.Kind == string(balancer.Network):
 		return "network_load_balancer"
+	case ofDatabase(&n.Interface):
 	case n.OfServiceGuest():
 		return "lambda"
 	case n.Manager != "" && !n.OfBalancer():
@@ -82,6 +84,8 @@ func shownInstance(n *cloud.Interface) string {
 // attachmentOwner returns who has attached an interface, or "". Terraform finds those of load balancers by it.
 func attachmentOwner(n *cloud.Interface) string {
 	switch {
+	case ofDatabase(n):
+		return rdsRequester
 	case n.Balancer.Kind == string(balancer.Network), n.OfServiceGuest():
 		return "amazon-aws"
 	case n.OfBalancer():
@@ -92,11 +96,19 @@ func attachmentOwner(n *cloud.Interface) string {
 	return ""
 }
 
-const elbRequester = "amazon-elb"
+const (
+	elbRequester = "amazon-elb"
+	rdsRequester = "amazon-rds"
+)
+
+func ofDatabase(n *cloud.Interface) bool { return strings.HasPrefix(n.Manager, "arn:aws:rds:") }
 
 func (n *NIC) requester() string {
 	if n.OfBalancer() {
 		return elbRequester
+	}
+	if ofDatabase(&n.Interface) {
+		return rdsRequester
 	}
 	return ""
 }

@@ -71,7 +71,7 @@ func checkCreateSubnetCidrReservation(
 func checkDetachNetworkInterface(_ context.Context, c *permission.Checker, in *wire.DetachNetworkInterfaceInput) {
 	n := permission.First(c, interfaceByAttachment, *in.AttachmentId)
 	c.Through(*in.AttachmentId, "network-interface", n.ID)
-	c.Existing("instance", n.InstanceID)
+	c.Existing("instance", shownInstance(&n))
 }
 
 func checkDisassociateSubnetCidrBlock(
@@ -92,7 +92,7 @@ func checkModifyNetworkInterfaceAttribute(
 	c.Modified("network-interface", *in.NetworkInterfaceId, in, "NetworkInterfaceId")
 	c.Each("security-group", in.Groups)
 	if in.Attachment != nil {
-		c.Existing("instance", permission.Find(c, ec2.Interfaces, in.NetworkInterfaceId).InstanceID)
+		c.Existing("instance", shownInstance(new(permission.Find(c, ec2.Interfaces, in.NetworkInterfaceId))))
 	}
 }
 

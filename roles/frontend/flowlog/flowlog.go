@@ -157,6 +157,9 @@ func (w *Writer) target(ctx context.Context, host, port string) (*target, error)
 			return nil
 		}
 		out.Interface = at.Interface
+		if out.OfServiceGuest() { // its tenant does not know the instance
+			out.InstanceID = ""
+		}
 		all, err := ec2.FlowLogsOfVpc(ctx, rx, at.VpcID)
 		out.logs = slices.DeleteFunc(all, func(l cloud.FlowLog) bool { return !l.Covers(&at.Interface) })
 		return err
