@@ -13,7 +13,8 @@ has_conda() {
 # debian_runtimes prints the names of the packs that this host's Debian can fill. The versions that are
 # installed on the host may come from elsewhere, so they do not count.
 debian_runtimes() {
-	closure python3 nodejs | sed -En 's/^python3=(3\.[0-9]+).*/python\1/p; s/^nodejs=([0-9]+).*/nodejs\1.x/p' | sort -r
+	closure python3 nodejs postgresql | sed -En 's/^python3=(3\.[0-9]+).*/python\1/p; s/^nodejs=([0-9]+).*/nodejs\1.x/p
+		s/^postgresql=([0-9]+).*/postgres\1/p' | sort -r
 }
 
 # from_conda SPEC... fills the pack from conda-forge.
