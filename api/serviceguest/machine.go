@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"eucad/hyper/attach"
@@ -15,6 +16,7 @@ import (
 	"eucad/store/cloud"
 	"eucad/store/cloud/authority"
 	"eucad/store/module/ec2"
+	"eucad/store/module/kms"
 )
 
 // A Machine is what the store has of a durable guest. The rows that it lacks are zero.
@@ -127,4 +129,32 @@ func configure(ctx context.Context, c *control.Client, id control.Identity) erro
 		return fmt.Errorf("configure the service guest %s: %w", id.Hostname, err)
 	}
 	return nil
+}
+
+// Watch returns two channels of store.DB.Watch: for the progress of guests and snapshots, and for what they depend on.
+func Watch(db *store.DB) (progress, surroundings <-chan struct{}) {
+	return db.Watch(ec2.KindInstance, ec2.KindVolume, ec2.KindSnapshot),
+		db.Watch(ec2.KindImage, kms.KindKey, store.KindAccount)
+}
+
+// Authority returns the CA that guests trust. Launch has created it.
+func Authority(ctx context.Context, db *store.DB) (ca authority.State, err error) {
+	err = db.Read(ctx, func(rx store.Rx) (err error) {
+		ca, _, err = ec2.GuestCA(ctx, rx)
+		return err
+	})
+	return ca, err
+}
+
+// SubnetsIn returns the subnets that exist in a zone, which is "" for any. It returns a Fault if there is none.
+func SubnetsIn(ctx context.Context, rx store.Rx, ids []string, zone string) ([]string, error) {
+	subnets, err := ec2.Subnets.Among(ctx, rx, ids)
+	found := slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
+		return subnets[id] == nil || subnets[id].Zone != cmp.Or(zone, subnets[id].Zone)
+	})
+	if err == nil && len(found) == 0 {
+		err = cloud.Faultf("InvalidSubnet", "None of the subnets %s exists in %s.", strings.Join(ids, ", "),
+			cmp.Or(zone, "any zone"))
+	}
+	return found, err
 }

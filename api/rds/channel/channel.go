@@ -122,5 +122,11 @@ type Piece struct {
 	Gap   bool      `json:",omitempty"` // the server's log does not continue at the request's position
 }
 
+// Line returns the encoded line.
+func (p Piece) Line() []byte {
+	line, _ := json.Marshal(p) // all of its types can be encoded
+	return append(line, '\n')
+}
+
 // MaxPiece limits the bytes of a piece, with its first line.
 const MaxPiece = 5 << 20

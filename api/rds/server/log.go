@@ -145,8 +145,7 @@ func logCipher(key []byte) cipher.AEAD {
 func position(p channel.Piece) []byte { return fmt.Append(nil, p.End, p.Bytes) }
 
 func seal(key []byte, p channel.Piece, data []byte) []byte {
-	line, _ := json.Marshal(p) // all of its types can be encoded
-	return logCipher(key).Seal(append(line, '\n'), nil, s2.Encode(nil, data), position(p))
+	return logCipher(key).Seal(p.Line(), nil, s2.Encode(nil, data), position(p))
 }
 
 func unseal(key, whole []byte) (channel.Piece, []byte, error) {

@@ -59,10 +59,11 @@ type Database struct {
 	Version uint64 // orders the states that guests receive
 
 	Replication
-	Initialized bool      `json:",omitempty"` // its engine has served clients
-	Log         Log       `json:",omitzero"`
-	Outdated    string    `json:",omitempty"` // the version of the newer packs that it waits for
-	Maintained  time.Time `json:",omitzero"`  // the start of the last window that was used
+	Initialized   bool      `json:",omitempty"` // its engine has served clients
+	Log           Log       `json:",omitzero"`
+	Outdated      string    `json:",omitempty"` // the version of the newer packs that it waits for
+	BeforeUpgrade string    `json:",omitempty"` // the snapshot that Upgrade waits for
+	Maintained    time.Time `json:",omitzero"`  // the start of the last window that was used
 }
 
 // AnyMember is a value of Database.FailOver.
@@ -90,8 +91,10 @@ type Secret struct {
 type Source struct {
 	Snapshot string // an ARN
 
-	// For a restore to a time: the database whose log follows the snapshot, and the time of the last commit.
+	// For a restore to a time: the database whose log follows the snapshot, how many pieces its chain has at least, and
+	// the time of the last commit.
 	Database string    `json:",omitempty"`
+	Pieces   uint64    `json:",omitempty"`
 	Until    time.Time `json:",omitzero"`
 }
 

@@ -16,7 +16,10 @@ type Replication struct {
 	Sync    Sync   `json:",omitempty"`
 	Term    uint64 `json:",omitempty"` // grows whenever Sync becomes Syncing
 
-	Rebuilt time.Time `json:",omitzero"` // when a broken replica was last replaced
+	Synced time.Time `json:",omitzero"` // when it last became InSync
+
+	FailingOver bool      `json:",omitempty"` // the new primary has yet to serve
+	Rebuilt     time.Time `json:",omitzero"`  // when a broken replica was last replaced
 }
 
 // A Sync says what the standby has.
@@ -51,10 +54,11 @@ type Server struct {
 	Port    int    `json:",omitempty"`
 	Reboots uint64 `json:",omitempty"`
 
-	Serving  bool      `json:",omitempty"` // it has done so since its guest was started
-	Started  time.Time `json:",omitzero"`
-	Stopping time.Time `json:",omitzero"`  // since when its engine is to stop, after which its guest does
-	Retired  bool      `json:",omitempty"` // it never starts again
+	Serving      bool      `json:",omitempty"` // it has done so since its guest was started
+	Acknowledges bool      `json:",omitempty"` // it is the standby, or may not know yet that it no longer is
+	Started      time.Time `json:",omitzero"`
+	Stopping     time.Time `json:",omitzero"`  // since when its engine is to stop, after which its guest does
+	Retired      bool      `json:",omitempty"` // it never starts again
 }
 
 // Server returns the one with an ID, or nil.
@@ -94,13 +98,17 @@ type Log struct {
 	Ended []Chain `json:",omitempty"`
 
 	// Pieces are stored without a transaction, so these lag. Later pieces are found by listing.
-	Pieces uint64 `json:",omitempty"` // of the current chain
-	Bytes  int64  `json:",omitempty"` // of all chains
-	Growth int64  `json:",omitempty"` // bytes of log, before compression, since the last automated snapshot
+	Pieces uint64    `json:",omitempty"` // of the current chain
+	Until  time.Time `json:",omitzero"`  // see Chain
+	Bytes  int64     `json:",omitempty"` // of all chains
+	Growth int64     `json:",omitempty"` // bytes of log, before compression, since the last automated snapshot
+
+	Trimmed time.Time `json:",omitzero"` // when the quota last cost it its oldest times
 }
 
 // A Chain is one that has ended.
 type Chain struct {
-	ID    string
-	Until time.Time // it has all commits up to then
+	ID     string
+	Pieces uint64
+	Until  time.Time // it has all commits up to then
 }
