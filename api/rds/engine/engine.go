@@ -4,6 +4,7 @@ package engine
 import (
 	"context"
 	"net/netip"
+	"syscall"
 	"time"
 )
 
@@ -14,6 +15,8 @@ type Host struct {
 	Run  string // an empty directory that does not survive a reboot, for sockets, configuration and keys
 
 	UID, GID int // of the engine's processes, which own Dir's subdirectories and Run
+
+	Confine func(*syscall.SysProcAttr) // if set, it limits each of those processes
 
 	Listen netip.Addr   // unspecified in a guest
 	Peers  netip.Prefix // only these addresses may replicate

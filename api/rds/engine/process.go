@@ -21,6 +21,9 @@ func (h *Host) Command(ctx context.Context, program string, args ...string) *exe
 	if h.UID != os.Getuid() {
 		c.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(h.UID), Gid: uint32(h.GID)}
 	}
+	if h.Confine != nil {
+		h.Confine(c.SysProcAttr)
+	}
 	return c
 }
 

@@ -1,7 +1,8 @@
-// Package agent is the init of a service guest. It serves package control, and runs a Lambda worker in a sandbox.
+// Package agent is the init of a service guest. It serves package control, and runs either a Lambda worker in a sandbox
+// or a database's server.
 //
-// The host may save the guest's memory as a template between Ready and Configure, and restore it for any account. So
-// until Configure, nothing may use the network or the scratch disk, or create a secret.
+// The host may save a function's guest as a template between Ready and Configure, and restore it for any account. So
+// until Configure, nothing may use the network or the guest's own disk, or create a secret.
 package agent
 
 import (
@@ -16,13 +17,15 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"eucad/api/lambda/worker"
 	"eucad/hyper/control"
 )
 
 const (
 	program    = "/run/supervisor/eucad" // as scripts/image/pack.d/init starts it
 	retryEvery = 10 * time.Millisecond
+
+	// failedWait gives the front end time to read why Configure has failed. The next boot may succeed.
+	failedWait = 30 * time.Second
 )
 
 // Main does not return if this process is a service guest's init.
@@ -31,30 +34,35 @@ func Main() {
 		return
 	}
 	unix.Umask(0o022)
-	a := &agent{booted: make(chan struct{}), sandbox: newSandbox()}
-	a.config = worker.Config{Root: "/", Spool: scratchDir, Sandbox: a.sandbox, Interpreter: a.interpreter,
-		Env: trustVariables}
-	a.worker = worker.New(a.config)
+	a := &agent{booted: make(chan struct{})}
 	go func() {
-		a.bootErr = a.boot()
+		a.service, a.bootErr = boot()
 		close(a.booted)
 	}()
 	port, err := openPort()
 	if err == nil {
 		err = control.Serve(port, a)
 	}
+	exit(err)
+}
+
+// exit makes the kernel reboot, which the host takes for a shutdown.
+func exit(err error) {
 	fmt.Fprintln(os.Stderr, "eucad:", err)
-	os.Exit(1) // the kernel restarts the guest
+	os.Exit(1)
+}
+
+// A service is what a guest is for.
+type service interface {
+	// start joins the network and prepares the guest's own disk. Requests come only after it has succeeded.
+	start(control.Identity) error
+	http.Handler
 }
 
 type agent struct {
-	config  worker.Config
-	worker  *worker.Worker
-	sandbox *sandbox
-
 	booted  chan struct{}
+	service service
 	bootErr error
-	runtime string // the name of the runtime's pack, if there is one
 
 	configuring  sync.Once
 	identity     control.Identity
@@ -78,7 +86,10 @@ func (a *agent) Configure(id control.Identity) error {
 	}
 	id.Time = id.Time.Add(time.Since(received))
 	a.configuring.Do(func() {
-		a.identity, a.configureErr = id, a.configure(id)
+		a.identity, a.configureErr = id, configure(id, a.service)
+		if a.configureErr != nil {
+			time.AfterFunc(failedWait, func() { exit(a.configureErr) })
+		}
 		a.configured.Store(a.configureErr == nil)
 	})
 	if id.Hostname != a.identity.Hostname || id.MAC != a.identity.MAC {
@@ -92,17 +103,5 @@ func (a *agent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this guest is not configured", http.StatusConflict)
 		return
 	}
-	a.worker.ServeHTTP(w, r)
-}
-
-func (a *agent) interpreter(runtime string) (string, error) {
-	switch {
-	case a.runtime == "":
-		return "", errors.New("this guest has no pack for " + runtime)
-	case runtime != a.runtime:
-		return "", fmt.Errorf("the function needs %s, but this guest has %s", runtime, a.runtime)
-	case a.hasPython():
-		return languageDir + "/bin/" + runtime, nil
-	}
-	return languageDir + "/bin/node", nil
+	a.service.ServeHTTP(w, r)
 }

@@ -8,14 +8,13 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
-
-	"eucad/api/lambda/worker"
 )
 
 const (
 	languageDir = "/var/lang"
 	cgroupDir   = "/sys/fs/cgroup"
-	rootsDir    = "/run/roots"
+
+	rootUser = "root:x:0:0::/root:/bin/sh\n"
 
 	restricted = unix.MS_NOSUID | unix.MS_NODEV
 )
@@ -33,53 +32,34 @@ func bind(source, target string) error {
 
 func write(name, content string) error { return os.WriteFile(name, []byte(content), 0o644) }
 
-// boot brings the guest to the point at which it can become a template.
-func (a *agent) boot() error {
-	err := errors.Join(
+// boot does all that needs no identity.
+func boot() (service, error) {
+	pack, err := mountRuntime()
+	err = errors.Join(err,
 		mount("proc", "/proc", "proc", restricted, ""),
 		mount("cgroup", cgroupDir, "cgroup2", restricted, "favordynmods"), // else each move waits for RCU
-		write(cgroupDir+"/cgroup.subtree_control", "+memory +pids"),
-		mount("loaders", "/var/runtime", "tmpfs", restricted, "mode=755"),
-		worker.WriteLoaders("/"),
-		os.Symlink(languageDir+"/node_modules", "/var/runtime/node_modules"),
-		os.Mkdir(rootsDir, 0o700),
-		mount("roots", rootsDir, "tmpfs", restricted, "mode=700"),
-		mount("", rootsDir, "", unix.MS_UNBINDABLE, ""), // so that no sandbox contains the others
 		os.Symlink("/proc/self/fd", "/dev/fd"),
 		os.Symlink("fd/0", "/dev/stdin"), os.Symlink("fd/1", "/dev/stdout"), os.Symlink("fd/2", "/dev/stderr"),
-		write(passwdFile, "root:x:0:0::/root:/bin/sh\n"),
-		trust(""), // Debian 13's boto3 cannot be imported without CAs
-		a.mountRuntime(),
+		write(passwdFile, rootUser),
 	)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	// What runs once here is in the template's page cache.
-	if err := a.sandbox.run(nil, mkfs, "-V"); err != nil || a.runtime == "" {
-		return err
+	if newEngine := engineOf(pack); newEngine != nil {
+		return bootDatabase(newEngine)
 	}
-	interpreter, err := a.interpreter(a.runtime)
-	if err != nil {
-		return err
-	}
-	env := a.config.Environment(a.runtime)
-	if a.hasPython() {
-		return a.sandbox.startZygote(interpreter, env)
-	}
-	return a.sandbox.run(env, interpreter, "-e", `require("node:net"), require("node:https"), new Date().toISOString()`)
+	return bootFunctions(pack)
 }
 
-func (a *agent) hasPython() bool { return strings.HasPrefix(a.runtime, "python") }
-
-func (a *agent) mountRuntime() error {
+// mountRuntime returns the name of the pack besides the base, or "".
+func mountRuntime() (string, error) {
 	disk, err := findDisk("runtime")
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+		return "", nil
 	}
 	if err := mount(disk, languageDir, "erofs", restricted|unix.MS_RDONLY, ""); err != nil {
-		return err
+		return "", err
 	}
 	name, err := os.ReadFile(languageDir + "/runtime")
-	a.runtime = strings.TrimSpace(string(name))
-	return err
+	return strings.TrimSpace(string(name)), err
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jsimonetti/rtnetlink/v2"
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
 	"eucad/hyper/control"
@@ -39,13 +38,12 @@ const (
 var trustVariables = map[string]string{"SSL_CERT_FILE": bundleFile, "AWS_CA_BUNDLE": bundleFile,
 	"REQUESTS_CA_BUNDLE": bundleFile, "NODE_EXTRA_CA_CERTS": cloudCAFile}
 
-func (a *agent) configure(id control.Identity) error {
+func configure(id control.Identity, s service) error {
 	if err := reseed(id.Entropy); err != nil {
 		return fmt.Errorf("reseed the kernel's generator: %w", err)
 	}
-	now := unix.NsecToTimespec(id.Time.UnixNano())
 	err := errors.Join(
-		unix.ClockSettime(unix.CLOCK_REALTIME, &now),
+		setClock(id.Time),
 		unix.Sethostname([]byte(id.Hostname)),
 		write(hostsFile, "127.0.0.1 localhost "+id.Hostname+"\n"),
 		trust(id.CA),
@@ -56,16 +54,11 @@ func (a *agent) configure(id control.Identity) error {
 	if err != nil {
 		return err
 	}
-	var g errgroup.Group
-	g.Go(joinNetwork)
-	g.Go(func() error {
-		if err := a.sandbox.formatScratch(); err != nil || a.runtime == "" {
-			return err
-		}
-		var info unix.Sysinfo_t
-		return errors.Join(unix.Sysinfo(&info), a.worker.Prestart(a.runtime, int(info.Totalram>>20)))
-	})
-	return g.Wait()
+	return s.start(id)
+}
+
+func setClock(t time.Time) error {
+	return unix.ClockSettime(unix.CLOCK_REALTIME, new(unix.NsecToTimespec(t.UnixNano())))
 }
 
 // trust writes the files that trustVariables name.
@@ -116,7 +109,8 @@ func prepareLinks(mac string) error {
 	return nil
 }
 
-func joinNetwork() error {
+// joinNetwork configures the first interface for good, because its address never changes.
+func joinNetwork() (mtu int, _ error) {
 	ctx, cancel := context.WithTimeout(context.Background(), leaseWait)
 	defer cancel()
 	lease, err := dhclient.Configure(ctx)
@@ -125,7 +119,7 @@ func joinNetwork() error {
 		lease, err = dhclient.Configure(ctx)
 	}
 	if err != nil {
-		return err
+		return 0, err
 	}
 	var text string
 	for _, a := range lease.Resolvers {
@@ -134,5 +128,5 @@ func joinNetwork() error {
 	if lease.Domain != "" {
 		text += fmt.Sprintln("search", lease.Domain)
 	}
-	return write(resolverFile, text)
+	return lease.MTU, write(resolverFile, text)
 }

@@ -7,6 +7,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"eucad/hyper/control"
 )
 
 const (
@@ -19,7 +21,7 @@ const (
 // formatScratch puts /var/task and /opt on the scratch disk. The disk is empty and dies with the guest, so it needs
 // neither zeroing nor a journal.
 func (s *sandbox) formatScratch() error {
-	disk, err := findDisk("scratch")
+	disk, err := findDisk(control.ScratchSerial)
 	if err != nil {
 		return err
 	}
