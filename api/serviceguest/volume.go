@@ -54,7 +54,8 @@ func addVolume(ctx context.Context, tx store.Tx, i *cloud.Instance, d Disk) erro
 
 // Resizing reports whether an earlier Resize is still at work, or the volume does not exist yet.
 func (m *Machine) Resizing() bool {
-	return m.Volume.MayCreate() || m.Volume.Change != nil && m.Volume.Change.State != cloud.Modified
+	absent := m.Volume.MayCreate() && m.Instance.State == cloud.Pending // simulated nodes do not report its creation
+	return absent || m.Volume.Change != nil && m.Volume.Change.State != cloud.Modified
 }
 
 // Resize makes the volume larger, or changes its type.
