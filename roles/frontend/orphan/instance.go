@@ -23,6 +23,8 @@ func (a *adoption) instance(ctx context.Context, o *orphan) error {
 			known.Node)
 	case i.ID == "" || len(i.Interfaces) == 0:
 		return refuse("No record describes the guest %s. %s", o.ID, instead)
+	case i.Service != nil:
+		return refuse("%s is the guest of a database that the backup does not have. %s", o.ID, instead)
 	case a.opt.Account != "" && a.opt.Account != i.AccountID:
 		return refuse("The instance %s cannot change its account. %s", o.ID, instead)
 	}

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"eucad/api/rds/engine"
+	"eucad/api/rds/engine/mysql"
 	"eucad/api/rds/engine/postgres"
 	"eucad/api/rds/server"
 	"eucad/hyper/control"
@@ -34,6 +35,8 @@ func engineOf(pack string) newEngine {
 	switch {
 	case strings.HasPrefix(pack, "postgres"):
 		return func(h engine.Host) (engine.Engine, error) { return postgres.New(h) }
+	case strings.HasPrefix(pack, "mysql"):
+		return func(h engine.Host) (engine.Engine, error) { return mysql.New(h) }
 	}
 	return nil
 }
