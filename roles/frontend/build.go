@@ -102,6 +102,7 @@ func (f *FrontEnd) buildServices(types *cloud.Types, policy place.Policy) error 
 	db.Troubles().Watch(f.api.Budget.Troubles)
 	f.FlowLogs = flowlog.New(f.deps, filepath.Join(cfg.Dir, "flow-logs"), objects.DeliverFlowLog)
 	f.streams, f.functions = f.newConnect(), newFunctions(f, policy)
+	f.rds = f.newRDS()
 	f.agents = managed.New(managed.Options{Deps: f.deps, Series: f.Series, Trail: f.gate.Trail, Count: books.Count,
 		RelayAddress: fabric.APIRelay})
 	outside, err := f.outside()

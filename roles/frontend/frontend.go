@@ -15,6 +15,7 @@ import (
 
 	"eucad/api/admin"
 	"eucad/api/connect"
+	rdscontrol "eucad/api/rds/control"
 	"eucad/api/service"
 	"eucad/api/ssm/managed"
 	"eucad/roles/config"
@@ -122,6 +123,7 @@ type FrontEnd struct {
 	agents   *managed.Server
 
 	functions functions
+	rds       *rdscontrol.Manager
 
 	// The controllers.
 	hosts.Controllers

@@ -95,7 +95,7 @@ func (f *FrontEnd) operatorTasks() []runner.Task {
 func (f *FrontEnd) serviceTasks() []runner.Task {
 	tasks := append(runner.Services(f.deps, f.services...),
 		runner.Task{Name: "instance streams", Run: f.streams.Run}, runner.Task{Name: "SSM agents", Run: f.agents.Run})
-	tasks = append(tasks, f.functions.tasks()...)
+	tasks = append(append(tasks, f.functions.tasks()...), runner.Task{Name: "databases", Run: f.rds.Run})
 	if f.hostKey != nil {
 		tasks = append(tasks, runner.Task{Name: "serial SSH",
 			Run: func(ctx context.Context) error { return f.streams.ServeSSH(ctx, f.Sockets.SSH, f.hostKey) }})
