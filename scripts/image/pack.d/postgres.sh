@@ -3,8 +3,9 @@
 
 postgres_programs=(postgres psql pgbench pg_dump pg_restore)
 
-# Users may create these besides those that PostgreSQL trusts. None reads a file or runs a program for them.
-postgres_extensions=(autoinc bloom dblink insert_username moddatetime pg_buffercache pg_freespacemap pg_prewarm
+# Users may create these besides those that PostgreSQL trusts. None reads a file or runs a program for them. dblink
+# is missing because it passes any option to libpq, and some of those name files.
+postgres_extensions=(autoinc bloom insert_username moddatetime pg_buffercache pg_freespacemap pg_prewarm
 	pg_stat_statements pg_visibility pgrowlocks pgstattuple postgres_fdw sslinfo vector)
 
 fill_postgres() {
@@ -90,6 +91,6 @@ postgres_initialize() (
 	done
 	"${run[@]}" pg_resetwal data >/dev/null
 	truncate -s 8192 data/pg_wal/0* # the rest is zeros, which the engine adds
-	rm -f data/{*.conf,postmaster.opts,pg_stat/*}
+	rm -f data/{{pg_hba,pg_ident,postgresql}.conf,postmaster.opts,pg_stat/*}
 	cp -r data "$root"
 )

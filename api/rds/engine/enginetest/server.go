@@ -224,7 +224,8 @@ func (s *Server) logFiles() []engine.LogFile {
 
 // Logs returns the text of all logs for people.
 func (s *Server) Logs() (all string) {
-	check(s.t, filepath.WalkDir(filepath.Join(s.Host.Dir, engine.LogsDir), func(name string, d fs.DirEntry, err error) error {
+	dir := filepath.Join(s.Host.Dir, engine.LogsDir)
+	check(s.t, filepath.WalkDir(dir, func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}

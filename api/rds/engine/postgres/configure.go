@@ -27,7 +27,8 @@ func (e *Engine) Configure(ctx context.Context, s engine.Settings) ([]string, er
 			return nil, fmt.Errorf("disconnect the clients: %w", err)
 		}
 	}
-	if e.run.open = s.Open; err != nil {
+	e.run.open = s.Open
+	if err != nil {
 		return nil, err
 	}
 	if err := e.enforceStandby(ctx); err != nil {

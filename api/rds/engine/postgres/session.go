@@ -65,7 +65,8 @@ func (e *Engine) query(ctx context.Context, s *session, sql string) ([][]string,
 		}
 	}
 	var err error
-	if s.conn, err = e.connect(ctx, s.port); err != nil {
+	s.conn, err = e.connect(ctx, s.port)
+	if err != nil {
 		return nil, err
 	}
 	return readRows(s.conn.Exec(ctx, sql))
