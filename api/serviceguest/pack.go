@@ -37,7 +37,8 @@ func (k *Keeper) findPacks(ctx context.Context, rx store.Rx, names ...string) ([
 		if !ok {
 			return nil, cloud.Faultf(NoPack, "The pack %[1]s is not installed in this cloud. Its operator can add it with: "+
 				"eucad pack import %[1]s.pack. If that file did not come with eucad's packages, "+
-				"scripts/image/pack %[1]s builds it on any Debian.", name)
+				"scripts/image/pack %[1]s builds it on any Debian. In a cloud from scripts/up, one command does both: "+
+				"scripts/up --packs %[1]s", name)
 		}
 		packs[n] = p
 	}

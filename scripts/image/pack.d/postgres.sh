@@ -21,7 +21,7 @@ fill_postgres() {
 		if apt-cache show "postgresql-$major-pgvector" &>/dev/null; then vector=("postgresql-$major-pgvector"); fi
 		from_debian "postgresql-$major" "${vector[@]}"
 		# The JIT compiler would triple the size.
-		rm -rf "$root"/{bin,sbin,lib/{llvm*,ssl,x86_64-linux-gnu/lib{LLVM,z3}*,postgresql/*/lib/{bitcode,llvmjit*}}}
+		rm -rf "${root:?}"/{bin,sbin,lib/{llvm*,ssl,x86_64-linux-gnu/lib{LLVM,z3}*,postgresql/*/lib/{bitcode,llvmjit*}}}
 		mkdir "$root/bin"
 		for program in "${postgres_programs[@]}"; do ln -s "../$bin/$program" "$root/bin"; done
 	fi

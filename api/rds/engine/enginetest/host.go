@@ -141,7 +141,8 @@ func Certificate(t testing.TB) (cert, key string) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	check(t, err)
 	template := &x509.Certificate{
-		DNSNames: []string{"database.test"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
+		DNSNames:  []string{"database.test"},
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
 	}
 	template.Subject.CommonName = template.DNSNames[0]
 	certDER, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)

@@ -28,12 +28,13 @@ func TestMasterUser(t *testing.T) {
 	p.Exec("CREATE ROLE app LOGIN PASSWORD 'app'", "GRANT rds_superuser TO app", "GRANT app TO current_user",
 		"CREATE DATABASE app OWNER app TEMPLATE template0", "SET session_replication_role = replica",
 		"SET timezone = 'America/New_York'", `SELECT 'a' COLLATE "en_US", 'a' COLLATE "en-x-icu"`)
-	if got, want := p.Query(`SELECT * FROM unnest('{B,a}'::text[]) ORDER BY 1; SHOW data_checksums; SHOW server_encoding`),
-		"a B on UTF8"; got != want {
+	const properties = "SELECT * FROM unnest('{B,a}'::text[]) ORDER BY 1; SHOW data_checksums; SHOW server_encoding"
+	if got, want := p.Query(properties), "a B on UTF8"; got != want {
 		t.Errorf("order, checksums and encoding: %s, want %s", got, want)
 	}
 	extensions := strings.Fields(p.Query("SELECT name FROM pg_available_extensions"))
-	for _, name := range append(extensions, "pg_stat_statements", "pgcrypto", "uuid-ossp", "pg_trgm", "citext", "hstore") {
+	extensions = append(extensions, "pg_stat_statements", "pgcrypto", "uuid-ossp", "pg_trgm", "citext", "hstore")
+	for _, name := range extensions {
 		p.Exec("CREATE EXTENSION IF NOT EXISTS " + identifier(name) + " CASCADE")
 	}
 	p.Exec("SELECT count(*), pg_stat_statements_reset() FROM pg_stat_statements", "SELECT digest('a', 'sha256')",

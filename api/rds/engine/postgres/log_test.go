@@ -72,7 +72,7 @@ func TestKeptLog(t *testing.T) {
 		skip(t, p, 3)
 		return len(logFiles(t, p)) <= 2
 	})
-	if got := admin(t, p, "SELECT wal_status FROM pg_replication_slots WHERE slot_name = 'archive'"); got[0][0] == "lost" {
+	if admin(t, p, "SELECT wal_status FROM pg_replication_slots WHERE slot_name = 'archive'")[0][0] == "lost" {
 		t.Error("the archive's slot has not been replaced")
 	}
 	r.Open()
@@ -145,7 +145,8 @@ func TestReplayOfSeveralFiles(t *testing.T) {
 	log := p.Archive()
 	check(t, os.Remove(filepath.Join(log, logFiles(t, p)[1].Name)))
 	for range 2 {
-		if err := gap.Replay(t.Context(), gap.Settings, log, until); err == nil || !strings.Contains(err.Error(), "early") {
+		err := gap.Replay(t.Context(), gap.Settings, log, until)
+		if err == nil || !strings.Contains(err.Error(), "early") {
 			t.Errorf("Replay without one of the files returned %v", err)
 		}
 	}
