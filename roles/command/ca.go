@@ -22,8 +22,9 @@ func caCommand() *cli.Command {
 			Flags:  []cli.Flag{jsonFlag()},
 			Action: func(ctx context.Context, c *cli.Command) error { return show(ctx, c, "GET", "/cas", caTable) },
 		}, {
-			Name: "export", ArgsUsage: "[api|acm]",
-			Usage: "print the newest CA certificate of the API (the default) or of ACM, for browsers", Action: exportCA,
+			Name: "export", ArgsUsage: "[api|acm|guests]",
+			Usage:  "print the newest CA certificate of the API (the default), of ACM, or of guests and databases",
+			Action: exportCA,
 		}, {
 			Name: "replace", ArgsUsage: "api|hosts|guests|acm",
 			Usage: "create a new CA; the old one stays valid until eucad ca finish",
