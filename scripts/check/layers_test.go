@@ -33,6 +33,7 @@ var rules = []struct{ pkg, may, why string }{
 	{"store/module/ec2", "OWN|" + engine + "|store/module/(outbox|events|deletion|rbin)",
 		"others build on EC2, which only emits events and asks how long to keep deleted data"},
 	{"store/module/(autoscaling|dlm|route53)", engine + "|store/module/ec2", "their rows refer to EC2's"},
+	{"store/module/rds", engine + "|store/module/(ec2|outbox)", "a database has guests, volumes and snapshots"},
 	{"store/module/elb", engine + "|store/module/(ec2|acm|iam|route53)", "a balancer has interfaces and certificates"},
 	{"store/module/[^/]+", "OWN|" + engine + "|store/(traffic|module/(dedup|deletion|envelope|events|kms|outbox|series))",
 		"a module uses only those that serve several services"},

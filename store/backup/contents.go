@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"eucad/store"
@@ -59,7 +60,7 @@ func Contents(ctx context.Context, dir, at, keyFile string) (all []Listed, full 
 		accounts, err3 := store.Accounts.All(ctx, rx)
 		names := map[string]string{}
 		for _, a := range accounts {
-			names[a.ID] = a.Name
+			names[a.ID] = strings.TrimSuffix(a.Name, cloud.CompanionName(""))
 		}
 		for _, e := range append(rows, buckets...) {
 			e.Account = cmp.Or(names[e.AccountID], e.AccountID)
@@ -91,7 +92,7 @@ func listRows(ctx context.Context, rx store.Rx) (all []Listed, _ error) {
 				}
 			case ec2.Snapshots:
 				s, _, _ := ec2.Snapshots.Find(ctx, rx, e.ID)
-				shown = s.State == cloud.SnapshotCompleted && !ec2.IsBackupSnapshot(&s)
+				shown = s.State == cloud.SnapshotCompleted && !ec2.IsBackupSnapshot(&s) && s.Service == ""
 			}
 			if shown {
 				all = append(all, e)

@@ -4,6 +4,7 @@
 package schema
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -62,7 +63,11 @@ func Items() (all []store.Item) {
 	for _, m := range Modules() {
 		all = append(all, m.Revival.Items...)
 	}
-	return append(all, store.AccountItem)
+	account := store.AccountItem
+	account.AddParts = func(ctx context.Context, backup store.Rx, v *store.Revival) error {
+		return cmp.Or(store.AccountItem.AddParts(ctx, backup, v), rds.AddAccountParts(ctx, backup, v))
+	}
+	return append(all, account)
 }
 
 // Open is store.Open with all modules.

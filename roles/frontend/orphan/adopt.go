@@ -147,6 +147,9 @@ func (a *adoption) account(ctx context.Context, want string) (string, error) {
 		return want, nil
 	}
 	account = a.records.Accounts[want]
+	if account.Tenant != "" {
+		return a.companion(ctx, account.Tenant)
+	}
 	account.ID = want
 	if account, err = ec2.RecreateAccount(ctx, a.tx, account, a.m.Zones()); err != nil {
 		return "", err
@@ -240,10 +243,13 @@ func (a *adoption) volume(ctx context.Context, o *orphan) (v cloud.Volume, err e
 	if v.AccountID, err = a.owner(ctx, o.ID, o.Account); err != nil {
 		return v, err
 	}
+	if a.opt.Account == "" {
+		v.Service = r.Service
+	}
 	if err := ec2.Volumes.Add(ctx, a.tx, v); err != nil {
 		return v, err
 	}
-	return v, a.adopted(ctx, "volume", v.ID, v.AccountID)
+	return v, cmp.Or(a.adopted(ctx, "volume", v.ID, v.AccountID), a.offerVolume(ctx, &v))
 }
 
 // snapshot adds a snapshot whose blocks are in the object store.
@@ -266,7 +272,10 @@ func (a *adoption) snapshot(ctx context.Context, o *orphan) (err error) {
 		return err
 	}
 	s.Key, s.KMSKey = key.Wrapped, key.KMSKey
-	return a.addSnapshot(ctx, s, r.AccountID)
+	if err := a.addSnapshot(ctx, s, r.AccountID); err != nil || r.Service == "" || a.opt.Account != "" {
+		return err
+	}
+	return a.recoverSnapshot(ctx, s.ID)
 }
 
 // keyFrom returns the key that the operator names. Blocks do not show whether they are encrypted.

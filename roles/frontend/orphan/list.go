@@ -96,6 +96,9 @@ func (m *Manager) survey(ctx context.Context) (*survey, error) {
 	if err := m.addInstanceImages(ctx, s); err != nil {
 		return nil, err
 	}
+	for n := range s.orphans {
+		s.describeService(&s.orphans[n])
+	}
 	for n, o := range s.orphans {
 		if why := s.protection(&o, m.DB.Now()); why != "" {
 			s.orphans[n].Details = strings.TrimSuffix(why+"; "+o.Details, "; ")

@@ -12,6 +12,7 @@ import (
 	"eucad/store/backup/item"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
+	"eucad/store/module/rds"
 	"eucad/store/object"
 	"eucad/store/schema"
 )
@@ -63,7 +64,14 @@ func (r *Restorer) deleted(ctx context.Context, from source, in admin.ItemRestor
 // lostItems leaves out what is in the Recycle Bin, which its owner can restore. Snapshots come before their images.
 func lostItems(ctx context.Context, now store.Rx, from source, owner string) (lost []item.Name, _ error) {
 	err := schema.Inspector(from.storeFile)(ctx, func(backup store.Rx) error {
-		for _, kind := range slices.DeleteFunc(schema.Items(), func(i store.Item) bool { return i.Rebuilt }) {
+		var err error
+		if lost, err = lostDatabases(ctx, backup, now, owner); err != nil {
+			return err
+		}
+		for _, kind := range schema.Items() {
+			if kind.Rebuilt || kind.Table == rds.Snapshots {
+				continue
+			}
 			ids, err := kind.Missing(ctx, backup, now, owner)
 			if err != nil {
 				return err
@@ -77,6 +85,13 @@ func lostItems(ctx context.Context, now store.Rx, from source, owner string) (lo
 			}
 		}
 		return nil
+	})
+	return lost, err
+}
+
+func lostDatabases(ctx context.Context, backup, now store.Rx, owner string) (lost []item.Name, _ error) {
+	err := rds.EachLost(ctx, backup, now, owner, func(noun, arn string) {
+		lost = append(lost, item.Name{Noun: noun, ID: arn})
 	})
 	return lost, err
 }

@@ -165,6 +165,26 @@ func (j *job) checkImages(ctx context.Context, rx store.Rx) error {
 	return nil
 }
 
+// findCompanion gives the disks of a tenant's databases to its current companion, which may be another than the
+// backup's.
+func (j *job) findCompanion(ctx context.Context, tx store.Tx) error {
+	for _, s := range store.RevivedRows[*cloud.Snapshot](j.Revival) {
+		if s.AccountID == j.Owner {
+			continue
+		}
+		tenant, _, err := store.Accounts.Find(ctx, tx, j.Owner)
+		if err != nil {
+			return err
+		}
+		companion, err := ec2.EnsureCompanion(ctx, tx, &tenant, j.Zones())
+		if err != nil {
+			return err
+		}
+		s.AccountID = companion.ID
+	}
+	return nil
+}
+
 func (j *job) addRows(ctx context.Context, tx store.Tx) (err error) {
 	if err := j.checkAbsent(ctx, tx.Rx); err != nil { // its owner may have created another meanwhile
 		return err
@@ -173,6 +193,9 @@ func (j *job) addRows(ctx context.Context, tx store.Tx) (err error) {
 		if *j.Account, err = ec2.RecreateAccount(ctx, tx, *j.Account, j.Zones()); err != nil {
 			return err
 		}
+	}
+	if err := j.findCompanion(ctx, tx); err != nil {
+		return err
 	}
 	taken, err := j.Apply(ctx, tx)
 	if err != nil {

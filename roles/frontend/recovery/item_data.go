@@ -14,6 +14,7 @@ import (
 	"eucad/store/backup/item"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
+	"eucad/store/module/rds"
 	"eucad/store/object"
 	"eucad/store/traffic"
 )
@@ -62,6 +63,11 @@ func (j *job) lose(content string) {
 		if s.Content() == content {
 			s.State, s.Why = cloud.SnapshotError, why
 			j.miss("the backup lacks the data of %s", s.ID)
+		}
+	}
+	for _, s := range store.RevivedRows[*rds.Snapshot](j.Revival) {
+		if s.Disk == content {
+			s.Failure = why
 		}
 	}
 	for _, v := range j.Volumes {

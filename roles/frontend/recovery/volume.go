@@ -59,6 +59,10 @@ func (r *Restorer) volume(ctx context.Context, from source, in admin.ItemRestore
 	if err != nil {
 		return nil, fmt.Errorf("add the volume; eucad orphan list may show its data as %s: %w", v.SnapshotID, err)
 	}
+	if v.Service != "" {
+		lines = append(lines, "This is a database's volume. Once it is available, give it to its owner: eucad rds recover "+
+			v.ID)
+	}
 	return append(lines, fmt.Sprintf("Restored %s as of %s for account %s. The new volume is being created in %s:",
 		was.ID, s.Created.Format(time.RFC3339), v.AccountID, v.Zone), v.ID), nil
 }
@@ -68,7 +72,7 @@ func newVolume(was cloud.Volume, s cloud.Snapshot, base string) cloud.Volume {
 	return cloud.Volume{ID: cloud.NewID("vol"), AccountID: was.AccountID, State: cloud.VolumeCreating, Zone: was.Zone,
 		Pool: cloud.PoolNetwork, Type: was.Type, SizeGiB: max(was.SizeGiB, s.SizeGiB), IOPS: was.IOPS,
 		Throughput: was.Throughput, MultiAttach: was.MultiAttach, SnapshotID: base,
-		Encrypted: s.Encrypted(), Key: s.Key, KMSKey: s.KMSKey}
+		Encrypted: s.Encrypted(), Key: s.Key, KMSKey: s.KMSKey, Service: was.Service}
 }
 
 // addVolume adds v with the tags of its original, which policies may depend on: the current ones if it exists.

@@ -120,7 +120,23 @@ func (p *Plan) addVolumes(ctx context.Context, rx store.Rx) error {
 	if p.LeftOut[ec2.KindVolume] = int64(len(recycled)); len(recycled) == 0 {
 		delete(p.LeftOut, ec2.KindVolume)
 	}
-	return errors.Join(err1, err2, err3)
+	return errors.Join(err1, err2, err3, p.checkServiceVolumes(ctx, rx))
+}
+
+// checkServiceVolumes finds the databases whose data the backup lacks.
+func (p *Plan) checkServiceVolumes(ctx context.Context, rx store.Rx) error {
+	companion, ok, err := rx.Companion(ctx, p.Account)
+	if !ok {
+		return err
+	}
+	volumes, err1 := ec2.VolumesWithData(ctx, rx, companion.ID)
+	newest, err2 := NewestSnapshots(ctx, rx)
+	for _, v := range volumes {
+		if _, ok := newest[v.ID]; !ok && v.Recycled == nil {
+			p.Missing = append(p.Missing, "the backup has no snapshot of the database volume "+v.ID+" (use a full backup)")
+		}
+	}
+	return errors.Join(err1, err2)
 }
 
 func (p *Plan) addFiles() {

@@ -58,6 +58,8 @@ type Database struct {
 	Due     bool   `json:",omitempty"` // the controller has yet to look at a change
 	Version uint64 // orders the states that guests receive
 
+	Unsynced time.Time `json:",omitzero"` // since when it runs without a standby that it should have; Put sets it
+
 	Replication
 	Initialized   bool      `json:",omitempty"` // its engine has served clients
 	Log           Log       `json:",omitzero"`
@@ -112,7 +114,7 @@ var Databases = store.BuildTable(
 	store.Column[Database]{Name: "log_bytes", Value: func(d *Database) any { return d.Log.Bytes }},
 ).Metered(func(d *Database) usage.Event {
 	return usage.Event{Kind: usage.Kind{What: usage.DBStorage}, N: d.StorageGiB()}
-}).Table()
+}).AfterWriting(labelVolumes).Table()
 
 // NewResourceID returns one such as db-ABCDEFGHIJKLMNOPQRSTUVWXYZ. The type is TypeInstance or TypeCluster.
 func NewResourceID(resourceType string) string { return resourceType + "-" + rand.Text() }
@@ -212,7 +214,17 @@ func (d *Database) Save(ctx context.Context, tx store.Tx) error {
 func (d *Database) Put(ctx context.Context, tx store.Tx) error {
 	// The time keeps versions ascending after a restore of the store, and when a server changes its database.
 	d.Version = max(d.Version+1, uint64(tx.Now().UnixMilli()))
+	if d.lacksStandby() {
+		d.Unsynced = cmp.Or(d.Unsynced, tx.Now())
+	} else {
+		d.Unsynced = time.Time{}
+	}
 	return cmp.Or(Databases.Put(ctx, tx, *d), d.putInstances(ctx, tx), d.putCluster(ctx, tx))
+}
+
+func (d *Database) lacksStandby() bool {
+	wanted := d.Writer() != nil && d.Writer().MultiAZ || d.Cluster != nil && len(d.Members) > 1
+	return wanted && d.Sync != InSync && d.Initialized && !d.Stopped && !d.Suspended && !d.Deleting
 }
 
 // ListDatabases lists those of all accounts, or only those that are due. It reads no body, so a damaged one stops no

@@ -56,6 +56,11 @@ var Module = store.Module{
 	Invariants:  []func(context.Context, store.Rx) ([]string, error){checkDatabases},
 	Bookkeeping: []store.Kind{KindDatabase, Events.Kind},
 	Suspended:   followSuspension,
+	Restored:    []store.RestoreRule{followVolumes},
+	Refilled:    []store.RestoreRule{failLostSnapshots, nameVolumes},
+	Revival:     revival,
+	// No row names a piece of a log, but a rewind must bring back those that have expired since.
+	Files: &store.Files{Folder: Folder, Needed: func(context.Context, store.Rx) ([]string, error) { return nil, nil }},
 	ARN: func(_, _, id string) string {
 		if !strings.HasPrefix(id, "arn:") {
 			return ""

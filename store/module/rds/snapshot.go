@@ -66,7 +66,7 @@ var Snapshots = store.BuildTable(noun("rds_snapshot", uses(QuotaSnapshots, "row.
 		return usage.Event{}
 	}
 	return usage.Event{Kind: usage.Kind{What: usage.DBSnapshot}, N: s.SizeGiB}
-}, func(s *Snapshot) map[string]string { return s.Tags }).Table()
+}, func(s *Snapshot) map[string]string { return s.Tags }).AfterWriting(labelDisk).Table()
 
 // SnapshotsOf selects those of a database, also after its deletion.
 func SnapshotsOf(account, database string) *store.Selection[Snapshot] {
