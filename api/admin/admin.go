@@ -259,6 +259,7 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("POST /instances/{id}/stop", answer(s.stopInstance))
 	mux.Handle("POST /instances/{id}/terminate", answer(s.terminateInstance))
 	mux.Handle("GET /instances/{id}/console", answer(s.console))
+	mux.Handle("POST "+RecoverDatabasePath+"{id}", answer(s.recoverDatabase))
 	mux.Handle("GET /overview", answer(func(r *http.Request) (Overview, error) { return s.overview(r.Context()) }))
 	mux.Handle("GET /load", answer(s.listLoads))
 	mux.Handle("GET /rebalance", answer(s.previewRebalance))

@@ -24,10 +24,17 @@ func residentsOf(ctx context.Context, rx store.Rx, name string) ([]Resident, err
 		return nil, err
 	}
 	for n := range all {
-		if r := &all[n]; tenants[r.Account] != "" {
-			if r.Account = tenants[r.Account]; r.Leaves {
-				r.What = endsByItself
-			}
+		r := &all[n]
+		if tenants[r.Account] == "" {
+			continue
+		}
+		i, _, err := ec2.Instances.Find(ctx, rx, r.ID)
+		if err != nil {
+			return nil, err
+		}
+		r.Account = tenants[r.Account]
+		if r.Leaves && i.Disposable() {
+			r.What = endsByItself
 		}
 	}
 	nodes, err := elb.NodesOn(ctx, rx, name)

@@ -112,8 +112,9 @@ func (s *Server) checkCloud(ctx context.Context) ([]Finding, error) {
 	groups, groupsErr := s.checkMigrationGroups(ctx)
 	tokens, tokensErr := s.checkReusableTokens(ctx)
 	packs, packsErr := s.checkPacks(ctx)
-	return slices.Concat(hosts, single, certificates, keys, types, groups, tokens, packs),
-		errors.Join(hostsErr, err, certificatesErr, keysErr, typesErr, groupsErr, tokensErr, packsErr)
+	databases, databasesErr := s.checkDatabases(ctx)
+	return slices.Concat(hosts, single, certificates, keys, types, groups, tokens, packs, databases),
+		errors.Join(hostsErr, err, certificatesErr, keysErr, typesErr, groupsErr, tokensErr, packsErr, databasesErr)
 }
 
 // checkOtherHosts returns what all other hosts say of themselves.

@@ -101,7 +101,7 @@ func outageFindings(outages ec2.Outages, zones []string) (found []Finding) {
 func slowStartFindings(ctx context.Context, rx store.Rx, now time.Time) ([]Finding, error) {
 	slow, err := ec2.InstancesMoving(ctx, rx)
 	slow = slices.DeleteFunc(slow, func(i cloud.Instance) bool {
-		return i.State != cloud.Pending || now.Sub(i.Since) < slowStart || i.Service != nil // its service gives it up
+		return i.State != cloud.Pending || now.Sub(i.Since) < slowStart || i.Disposable() // its service gives it up
 	})
 	if err != nil || len(slow) == 0 {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"eucad/api/service"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
@@ -85,7 +86,8 @@ func stopAll(ctx context.Context, tx store.Tx, node string) error {
 	why := &cloud.StateReason{Code: "Server.ScheduledStop",
 		Message: "Server.ScheduledStop: Stopped because its host is being taken out of service"}
 	for n := range all {
-		if err := ec2.StopInstance(ctx, tx, &all[n], false, why); err != nil && cloud.FaultCode(err) == "" {
+		force := all[n].Service != nil && all[n].Service.Durable // it has no power button
+		if err := ec2.StopInstance(ctx, tx, &all[n], force, why); err != nil && cloud.FaultCode(err) == "" {
 			return err
 		}
 	}
@@ -95,7 +97,7 @@ func stopAll(ctx context.Context, tx store.Tx, node string) error {
 // A Loss is what the removal of a lost node does to an instance or a volume.
 type Loss = ec2.Loss
 
-// listLosses answers GET /nodes/{name}/losses. Service guests are no loss.
+// listLosses answers GET /nodes/{name}/losses. Disposable guests are no loss.
 func (s *Server) listLosses(r *http.Request) (all []Loss, err error) {
 	err = s.DB.Read(r.Context(), func(rx store.Rx) error {
 		all, err = ec2.Losses(r.Context(), rx, r.PathValue("name"))
@@ -103,14 +105,18 @@ func (s *Server) listLosses(r *http.Request) (all []Loss, err error) {
 			return err
 		}
 		owner := func(l *Loss) string { return l.Account }
-		tenants, err := tenantsOf(r.Context(), rx, all, owner)
-		if err != nil {
+		tenants, err1 := tenantsOf(r.Context(), rx, all, owner)
+		lasting, err2 := durableNames(r.Context(), rx, service.Convert(all, func(l *Loss) string { return l.ID }))
+		if err := errors.Join(err1, err2); err != nil {
 			return err
 		}
-		all = slices.DeleteFunc(all, func(l Loss) bool { return tenants[l.Account] != "" })
+		all = slices.DeleteFunc(all, func(l Loss) bool { return tenants[l.Account] != "" && lasting[l.ID] == "" })
 		names, err := namesOf(r.Context(), rx, all, owner)
 		for n := range all {
 			all[n].Account = names.of(all[n].Account)
+			if name := lasting[all[n].ID]; name != "" {
+				all[n].What = "(" + name + ") " + all[n].What
+			}
 		}
 		return err
 	})

@@ -150,6 +150,9 @@ func (s *Server) explainVolume(ctx context.Context, id string) (e Explanation, e
 		set, err := ec2.PoolsOf(ctx, rx, v.Zone)
 		e = Explanation{Volume: id, Account: v.AccountID, Type: v.Type, State: string(v.State), Reason: v.Late,
 			Zone: v.Zone, Node: v.Node, Starts: []Start{}, Pool: poolName(set, &v), Instances: attachedTo(&v)}
+		if owner, _, _ := store.Accounts.Find(ctx, rx, v.AccountID); owner.Tenant != "" { // eucad check names damage
+			e.Account = owner.Tenant
+		}
 		if v.Move != nil && e.Reason == "" {
 			e.Reason = "its data is moving to another pool: see eucad pool status"
 		}
@@ -161,6 +164,9 @@ func (s *Server) explainVolume(ctx context.Context, id string) (e Explanation, e
 		}
 		if v.Recycled != nil && v.State != cloud.VolumeDeleting {
 			e.State, e.Reason = "recycled", "it is deleted, and its owner can restore it: see eucad recycle-bin list"
+			if v.Service != "" {
+				e.Reason = "its database has given it up; eucad rds recover gives its data to the owner"
+			}
 		}
 		return err
 	})

@@ -43,7 +43,7 @@ func (s *Server) explainFunction(ctx context.Context, rx store.Rx, f *lambda.Fun
 	latest, _, err1 := lambda.Versions.Find(ctx, rx, f.ARN+":"+lambda.Latest)
 	tenant, _, err2 := store.Accounts.Find(ctx, rx, f.AccountID)
 	guests, err3 := serviceGuests(ctx, rx, f.AccountID)
-	missing, err4 := s.missingPacks(ctx, rx, latest.Runtime)
+	missing, err4 := s.missingPacks(ctx, rx, lambda.PackOf(latest.Runtime))
 	full, err5 := lackOfCapacity(ctx, rx, &latest)
 	revoked, err6 := revokedVersions(ctx, rx, f)
 	if err := errors.Join(err1, err2, err3, err4, err5, err6); err != nil {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/http"
@@ -14,13 +15,15 @@ import (
 	asg "eucad/store/module/autoscaling"
 	cfn "eucad/store/module/cloudformation"
 	"eucad/store/module/lambda"
+	"eucad/store/module/rds"
 )
 
-// An OwnerExplanation has a stack, an Auto Scaling group or a function.
+// An OwnerExplanation has a stack, an Auto Scaling group, a function or a database.
 type OwnerExplanation struct {
 	Stack    *StackExplanation    `json:"stack,omitempty"`
 	Group    *GroupExplanation    `json:"group,omitempty"`
 	Function *FunctionExplanation `json:"function,omitempty"`
+	Database *DBExplanation       `json:"database,omitempty"`
 }
 
 // A StackExplanation says what a stack waits for, and why its latest operation has failed.
@@ -86,7 +89,8 @@ const (
 	explainedActivities = 5
 )
 
-// explainOwner answers GET /owners/explain?name=. The name may be an ARN, or begin with stack/, group/ or function/.
+// explainOwner answers GET /owners/explain?name=. The name may be an ARN, or begin with stack/, group/, function/ or
+// rds/.
 func (s *Server) explainOwner(r *http.Request) (e OwnerExplanation, err error) {
 	ctx, given := r.Context(), r.FormValue("name")
 	err = s.DB.Read(ctx, func(rx store.Rx) error {
@@ -105,8 +109,15 @@ func (s *Server) explainOwner(r *http.Request) (e OwnerExplanation, err error) {
 			arns = append(arns, g.ID)
 		}
 		var functions []lambda.Function
+		var databases []rds.Database
 		if err == nil && len(arns) == 0 { // only now, because it reads all of them
+			var databasesErr error
 			functions, err = findFunctions(ctx, rx, strings.TrimPrefix(given, "function/"))
+			databases, databasesErr = findDatabases(ctx, rx, strings.TrimPrefix(given, rds.Service+"/"))
+			err = cmp.Or(err, databasesErr)
+		}
+		for _, d := range databases {
+			arns = append(arns, d.ARN())
 		}
 		for _, f := range functions {
 			arns = append(arns, f.ARN)
@@ -114,14 +125,16 @@ func (s *Server) explainOwner(r *http.Request) (e OwnerExplanation, err error) {
 		switch {
 		case err != nil:
 		case len(arns) == 0:
-			err = cloud.Faultf(cloud.NoSuchEntity, "There is no load balancer, target group, stack, Auto Scaling group or "+
-				"function %q, and that is not the ID of an instance, a volume or a request.", cloud.Clip(given))
+			err = cloud.Faultf(cloud.NoSuchEntity, "There is no load balancer, target group, stack, Auto Scaling group, "+
+				"function or database %q, and that is not the ID of an instance, a volume or a request.", cloud.Clip(given))
 		case len(arns) > 1:
 			err = cloud.Faultf("InvalidParameterValue", "The name is ambiguous. Use one of: %s", strings.Join(arns, " "))
 		case len(stacks) == 1:
 			e.Stack, err = explainStack(ctx, rx, &stacks[0])
 		case len(functions) == 1:
 			e.Function, err = s.explainFunction(ctx, rx, &functions[0])
+		case len(databases) == 1:
+			e.Database, err = s.explainDatabase(ctx, rx, &databases[0])
 		default:
 			e.Group, err = explainGroup(ctx, rx, &groups[0])
 		}

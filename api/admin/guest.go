@@ -92,7 +92,7 @@ func drainEffect(i *cloud.Instance, volumes []cloud.Volume, how cloud.Drain, los
 	switch {
 	case i.Ending():
 		return Released, "it is terminating"
-	case i.Service != nil && !lost:
+	case i.Disposable() && !lost:
 		return Released, "it " + endsByItself
 	case running && how == cloud.DrainStopped && i.CheckStop() != nil:
 		return Stays, "it cannot be stopped"

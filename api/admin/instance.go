@@ -122,10 +122,11 @@ func (s *Server) stopInstance(r *http.Request) (Instance, error) {
 		if i.StopProtected && !force {
 			return protected(i)
 		}
-		if i.Service != nil {
+		if i.Disposable() {
 			return cloud.Faultf("UnsupportedOperation", "%s is a service guest, which can only be terminated.", i.ID)
 		}
-		return ec2.StopInstance(ctx, tx, i, force, byOperator("Stopped by the operator of this cloud"))
+		// A service guest has no power button.
+		return ec2.StopInstance(ctx, tx, i, force || i.Service != nil, byOperator("Stopped by the operator of this cloud"))
 	})
 }
 
@@ -133,6 +134,11 @@ func (s *Server) stopInstance(r *http.Request) (Instance, error) {
 func (s *Server) terminateInstance(r *http.Request) (Instance, error) {
 	ctx, force := audited(r, "TerminateInstance"), r.FormValue("force") == "true"
 	return s.changeInstance(ctx, r.PathValue("id"), func(tx store.Tx, i *cloud.Instance) error {
+		if i.Service != nil && i.Service.Durable {
+			return cloud.Faultf("OperationNotPermitted", "%s serves the database %s, which only its owner can delete, "+
+				"with aws rds delete-db-instance. You can stop it with eucad instance stop, or delete its account.",
+				i.ID, i.Service.Resource)
+		}
 		if i.TerminationProtected && !force {
 			return protected(i)
 		}
@@ -156,7 +162,7 @@ func (s *Server) changeInstance(
 		i, err := findInstance(ctx, tx.Rx, id)
 		var owner cloud.Account
 		if err == nil {
-			owner, _, _ = store.Accounts.Find(ctx, tx, i.AccountID) // damage must not keep an instance running
+			owner, _, _ = store.Accounts.Find(ctx, tx, tenantOf(&i)) // damage must not keep an instance running
 			err = owner.CheckNotHeld()
 		}
 		if err == nil {
@@ -165,7 +171,7 @@ func (s *Server) changeInstance(
 		if err != nil {
 			return err
 		}
-		out = names{owner.ID: tenantName(owner.Name)}.instance(i)
+		out = names{i.AccountID: owner.Name}.instance(i)
 		return tx.Audit(ctx)
 	})
 	return out, err

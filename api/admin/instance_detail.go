@@ -160,7 +160,7 @@ func (s *Server) getInstance(r *http.Request) (d InstanceDetail, err error) {
 		if d.Migration, err = lastMigration(ctx, rx, &i); err != nil {
 			return err
 		}
-		if i.Service != nil {
+		if i.Disposable() {
 			d.MigrationObstacle = isReplaced
 		} else if d.MigrationObstacle, err = ec2.MigrationObstacle(ctx, rx, i); err != nil {
 			return err

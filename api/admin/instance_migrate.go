@@ -26,7 +26,7 @@ const (
 	MigrationFailed    = "failed"
 )
 
-// isReplaced is why a service guest is not migrated.
+// isReplaced is why a disposable guest is not migrated.
 const isReplaced = "it is a service guest, which is replaced instead"
 
 // migrateInstance answers POST /instances/{id}/migrate. Without the parameter to, the policy chooses the node.
@@ -34,7 +34,7 @@ const isReplaced = "it is a service guest, which is replaced instead"
 func (s *Server) migrateInstance(r *http.Request) (Instance, error) {
 	ctx, to := audited(r, "MigrateInstance"), r.FormValue("to")
 	return s.changeInstance(ctx, r.PathValue("id"), func(tx store.Tx, i *cloud.Instance) error {
-		if i.Service != nil {
+		if i.Disposable() {
 			return cloud.Faultf("OperationNotPermitted", "%s cannot be live-migrated: %s.", i.ID, isReplaced)
 		}
 		if to != "" {

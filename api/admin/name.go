@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -51,10 +52,25 @@ func (s *Server) lookUpNames(r *http.Request) (out Names, err error) {
 	}
 	ctx := r.Context()
 	err = s.DB.Read(ctx, func(rx store.Rx) (err error) {
-		out, err = namesOfOwned(ctx, rx, all)
-		return err
+		if out, err = namesOfOwned(ctx, rx, all); err != nil {
+			return err
+		}
+		return out.addDurable(ctx, rx, all)
 	})
 	return out, err
+}
+
+// addDurable adds the names of databases' guests and volumes, which reports list under their tenants.
+func (n *Names) addDurable(ctx context.Context, rx store.Rx, all []owned) error {
+	var ids []string
+	for _, o := range all {
+		if o.id != "" && n.Resources[o.id] == "" {
+			ids = append(ids, o.id)
+		}
+	}
+	found, err := durableNames(ctx, rx, ids)
+	maps.Copy(n.Resources, found)
+	return err
 }
 
 func namesOfOwned(ctx context.Context, rx store.Rx, all []owned) (Names, error) {

@@ -124,7 +124,7 @@ func (o *Overview) addWaiting(ctx context.Context, rx store.Rx) error {
 	if err != nil {
 		return err
 	}
-	moving = slices.DeleteFunc(moving, isServiceGuest)
+	moving = slices.DeleteFunc(moving, isDisposable)
 	names, err := namesOf(ctx, rx, moving, ownerOf)
 	for _, i := range moving {
 		history, err := ec2.History(ctx, rx, i.ID)

@@ -5,11 +5,13 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
 	"eucad/store/module/lambda"
+	"eucad/store/module/rds"
 )
 
 // PacksPath is the route of the packs that service guests boot from.
@@ -20,6 +22,20 @@ type Pack struct {
 	cloud.Pack
 	Functions int // of which a version needs it
 	Guests    int // that have it, or a pack that it has replaced
+
+	Databases []string `json:",omitempty"` // their ARNs
+}
+
+// users returns a text such as "2 functions and 1 database", or "".
+func (p *Pack) users() string {
+	var all []string
+	if p.Functions > 0 {
+		all = append(all, Plural(p.Functions, "function"))
+	}
+	if len(p.Databases) > 0 {
+		all = append(all, Plural(len(p.Databases), "database"))
+	}
+	return strings.Join(all, " and ")
 }
 
 // SizeBytes returns the size of all its files.
@@ -31,7 +47,7 @@ func (s *Server) handlePacks(mux *http.ServeMux) {
 	mux.Handle("DELETE "+PacksPath+"/{name}", answer(s.removePack))
 }
 
-// readPacks returns the packs by name, including those that functions need but that are missing.
+// readPacks returns the packs by name, including those that are needed but that are missing.
 func readPacks(ctx context.Context, rx store.Rx) (map[string]*Pack, error) {
 	packs := map[string]*Pack{}
 	pack := func(name string) *Pack {
@@ -61,6 +77,15 @@ func readPacks(ctx context.Context, rx store.Rx) (map[string]*Pack, error) {
 			}
 		}
 	}
+	databases, err := rds.Databases.All(ctx, rx)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range slices.DeleteFunc(databases, func(d rds.Database) bool { return !d.Deleted.IsZero() }) {
+		for _, name := range packsOf(d.Pack) {
+			pack(name).Databases = append(pack(name).Databases, d.ARN())
+		}
+	}
 	guests, err := serviceGuests(ctx, rx, "")
 	for _, i := range guests {
 		for _, name := range packsOf(i.Service.Pack) {
@@ -80,7 +105,7 @@ func packsOf(runtime string) []string {
 	return []string{cloud.BasePack, runtime}
 }
 
-// Installed reports whether the cloud has the pack. Otherwise only functions name it.
+// Installed reports whether the cloud has the pack. Otherwise only its users name it.
 func (p *Pack) Installed() bool { return p.Image.Hash != "" }
 
 func (s *Server) sortedPacks(ctx context.Context) (all []Pack, err error) {
@@ -97,7 +122,7 @@ func (s *Server) sortedPacks(ctx context.Context) (all []Pack, err error) {
 	return all, err
 }
 
-// removePack refuses a pack that functions need, unless the parameter force is true.
+// removePack refuses a pack that functions or databases need, unless the parameter force is true.
 func (s *Server) removePack(r *http.Request) (removed Pack, err error) {
 	ctx, name := audited(r, "RemovePack"), r.PathValue("name")
 	err = s.DB.Write(ctx, func(tx store.Tx) error {
@@ -109,9 +134,9 @@ func (s *Server) removePack(r *http.Request) (removed Pack, err error) {
 		if p == nil || !p.Installed() {
 			return cloud.Faultf(cloud.NoSuchEntity, "The pack %q is not installed. See: eucad pack list", name)
 		}
-		if p.Functions > 0 && r.FormValue("force") != "true" {
-			return cloud.Faultf("DependencyViolation", "The pack %s is used by %s, whose calls would fail. "+
-				"To remove it anyway, add --force.", name, Plural(p.Functions, "function"))
+		if p.users() != "" && r.FormValue("force") != "true" {
+			return cloud.Faultf("DependencyViolation", "The pack %s is used by %s. Without it, calls of functions fail, "+
+				"and databases cannot be restored. To remove it anyway, add --force.", name, p.users())
 		}
 		removed = *p
 		if err := ec2.DeletePack(ctx, tx, name); err != nil {

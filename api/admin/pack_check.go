@@ -3,11 +3,11 @@ package admin
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"eucad/store"
 	"eucad/store/module/ec2"
-	"eucad/store/module/lambda"
 )
 
 // maxPackAge is from when a pack probably lacks security fixes.
@@ -28,8 +28,7 @@ func packFindings(packs []Pack, now time.Time) (found []Finding) {
 		switch age := now.Sub(p.Built); {
 		case !p.Installed():
 			found = append(found, NewFinding(Warning, "pack "+p.Name,
-				fmt.Sprintf("the pack %s is missing, so %s cannot run", p.Name, Plural(p.Functions, "function")),
-				addPack(p.Name)))
+				fmt.Sprintf("the pack %s is missing, so %s", p.Name, p.harm()), addPack(p.Name)))
 		case age > maxPackAge:
 			found = append(found, Finding{OK: true, Note: true, Fix: addPack(p.Name),
 				What: fmt.Sprintf("the pack %s was built %s ago, and may lack security fixes", p.Name, Roughly(age))})
@@ -38,9 +37,21 @@ func packFindings(packs []Pack, now time.Time) (found []Finding) {
 	return found
 }
 
-// missingPacks returns the names of those that a runtime needs, but that are not installed.
-func (s *Server) missingPacks(ctx context.Context, rx store.Rx, runtime string) (missing []string, _ error) {
-	for _, name := range packsOf(lambda.PackOf(runtime)) {
+// harm says what fails without the pack. A database's guests keep their copy.
+func (p *Pack) harm() string {
+	var all []string
+	if p.Functions > 0 {
+		all = append(all, Plural(p.Functions, "function")+" cannot run")
+	}
+	if len(p.Databases) > 0 {
+		all = append(all, "these databases cannot be restored: "+someOf(p.Databases))
+	}
+	return strings.Join(all, ", and ")
+}
+
+// missingPacks returns the names of those that a guest with a pack needs, but that are not installed.
+func (s *Server) missingPacks(ctx context.Context, rx store.Rx, pack string) (missing []string, _ error) {
+	for _, name := range packsOf(pack) {
 		_, ok, err := ec2.FindPack(ctx, rx, name)
 		if err != nil {
 			return nil, err

@@ -12,10 +12,12 @@ import (
 	"regexp"
 	"time"
 
+	"eucad/api/rds/engine"
 	"eucad/store"
 	"eucad/store/base/size"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
+	"eucad/store/module/rds"
 )
 
 // maxPackMember limits the files of a pack that wait in memory until its image has arrived.
@@ -46,6 +48,9 @@ func (s *Server) importPack(
 	ctx context.Context, r *http.Request, progress func(string, int64, int64),
 ) (Progress, error) {
 	archive, p, err := openPack(r.Body)
+	if err == nil {
+		err = s.DB.Read(ctx, func(rx store.Rx) error { return checkNoDowngrade(ctx, rx, &p) })
+	}
 	if err != nil {
 		return Progress{}, err
 	}
@@ -82,11 +87,37 @@ func (s *Server) importPack(
 	}
 	trailingOf(r).parameters = map[string]string{"name": p.Name, "version": p.Version, "sha256": p.Image.Hash}
 	return Progress{Pack: &p}, s.DB.Write(ctx, func(tx store.Tx) error {
+		if err := checkNoDowngrade(ctx, tx.Rx, &p); err != nil { // a database may have started meanwhile
+			return err
+		}
 		if err := ec2.PutPack(ctx, tx, p); err != nil {
 			return err
 		}
 		return tx.Audit(ctx)
 	})
+}
+
+// checkNoDowngrade refuses an engine that is older than one whose data the cloud has, and may be unable to read that.
+func checkNoDowngrade(ctx context.Context, rx store.Rx, p *cloud.Pack) error {
+	newest, user := p.Version, ""
+	note := func(d *rds.Data, arn string) {
+		if d.Pack == p.Name && engine.CompareVersions(d.Running, newest) > 0 {
+			newest, user = d.Running, arn
+		}
+	}
+	databases, err1 := rds.Databases.All(ctx, rx)
+	snapshots, err2 := rds.Snapshots.All(ctx, rx)
+	for _, d := range databases {
+		note(&d.Data, d.ARN())
+	}
+	for _, s := range snapshots {
+		note(&s.Data, s.ARN)
+	}
+	if user != "" {
+		return invalid("The pack has %s %s, but %s has data of %s, which an older engine must not open. Build a pack "+
+			"with that version or a later one.", p.Name, p.Version, user, newest)
+	}
+	return errors.Join(err1, err2)
 }
 
 // openPack reads and checks the manifest.

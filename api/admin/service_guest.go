@@ -20,6 +20,7 @@ type ServiceGuest struct {
 	Service  string `json:"service"`
 	Resource string `json:"resource,omitempty"` // the ARN of what it serves; absent while it is a spare
 	Pack     string `json:"pack,omitempty"`
+	Durable  bool   `json:"durable,omitempty"` // it has a database's volume, and migrates like a tenant's instance
 }
 
 // newServiceGuest returns nil for a tenant's own instance.
@@ -27,17 +28,17 @@ func newServiceGuest(i *cloud.Instance) *ServiceGuest {
 	if i.Service == nil {
 		return nil
 	}
-	return &ServiceGuest{i.Service.Service, i.Service.Resource, i.Service.Pack}
+	return &ServiceGuest{i.Service.Service, i.Service.Resource, i.Service.Pack, i.Service.Durable}
 }
 
-// Name returns a text such as "lambda/resize:$LATEST" or "lambda/spare".
+// Name returns a text such as "lambda/resize:$LATEST", "lambda/spare" or "rds/shop".
 func (g *ServiceGuest) Name() string {
 	const nameField = 6 // of arn:aws:lambda:REGION:ACCOUNT:function:NAME
 	fields := strings.SplitN(g.Resource, ":", nameField+1)
 	return g.Service + "/" + cmp.Or(fields[len(fields)-1], "spare")
 }
 
-// endsByItself continues a sentence about a service guest on a drained node.
+// endsByItself continues a sentence about a disposable guest on a drained node.
 const endsByItself = "is a service guest, which ends after its current calls"
 
 // tenantOf returns the ID of the account for which an instance runs.
@@ -93,24 +94,46 @@ func serviceGuests(ctx context.Context, rx store.Rx, tenant string) (all []cloud
 	return all, err
 }
 
+// durableNames returns the names of the databases' guests and volumes among some IDs.
+func durableNames(ctx context.Context, rx store.Rx, ids []string) (map[string]string, error) {
+	guests, err1 := ec2.Instances.Among(ctx, rx, ids)
+	volumes, err2 := ec2.Volumes.Among(ctx, rx, ids)
+	var tagged []owned
+	for _, v := range volumes {
+		if v.Service != "" {
+			tagged = append(tagged, owned{v.AccountID, v.ID})
+		}
+	}
+	found, err := nameTags(ctx, rx, tagged)
+	if err = errors.Join(err1, err2, err); err != nil {
+		return nil, err
+	}
+	for id, i := range guests {
+		if g := newServiceGuest(i); g != nil && g.Durable {
+			found[id] = g.Name()
+		}
+	}
+	return found, nil
+}
+
 // serviceVCPUs returns what some guests take of their tenant's quota.
 func serviceVCPUs(guests []cloud.Instance) (n int64) {
 	for _, i := range guests {
-		if !i.Ending() {
+		if !i.Ending() && i.Disposable() {
 			n += int64(i.CPUs)
 		}
 	}
 	return n
 }
 
-func isServiceGuest(i cloud.Instance) bool { return i.Service != nil }
+func isDisposable(i cloud.Instance) bool { return i.Disposable() }
 
 // vacate answers DELETE /nodes/{name}/service-guests with whether it has cordoned the node.
 func (s *Server) vacate(r *http.Request) (bool, error) {
 	return s.evictServiceGuests(audited(r, "EvictServiceGuests"), r.PathValue("name"))
 }
 
-// evictServiceGuests empties a node that has nothing but service guests, and reports whether it has cordoned it. Their
+// evictServiceGuests empties a node that has only disposable guests, and reports whether it has cordoned it. Their
 // calls get hostTime to finish, and the node as long again to remove them.
 func (s *Server) evictServiceGuests(ctx context.Context, name string) (cordoned bool, err error) {
 	const every = 250 * time.Millisecond
@@ -120,7 +143,7 @@ func (s *Server) evictServiceGuests(ctx context.Context, name string) (cordoned 
 			n, _, err1 := ec2.Nodes.Find(ctx, tx, name)
 			residents, err2 := residentsOf(ctx, tx.Rx, name)
 			instances, err3 := ec2.InstancesOnNode(ctx, tx.Rx, name)
-			guests = slices.DeleteFunc(instances, func(i cloud.Instance) bool { return !isServiceGuest(i) })
+			guests = slices.DeleteFunc(instances, func(i cloud.Instance) bool { return !i.Disposable() })
 			switch err := errors.Join(err1, err2, err3); {
 			case err != nil, len(guests) == 0, len(guests) < len(residents):
 				guests = nil

@@ -10,6 +10,7 @@ import (
 	"eucad/store/base/clock"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
+	"eucad/store/module/rds"
 )
 
 // A Suspension tells what became of the instances of an account that was suspended.
@@ -17,6 +18,10 @@ type Suspension struct {
 	Account  string            `json:"account"`
 	Stopping []string          `json:"stopping,omitempty"`
 	GoOn     map[string]string `json:"go_on,omitempty"` // by id: why it could not be stopped, or ""
+
+	// Databases has the ARNs of those that have run, and DatabasesStop says whether they now stop.
+	Databases     []string `json:"databases,omitempty"`
+	DatabasesStop bool     `json:"databases_stop,omitempty"`
 }
 
 // suspend answers POST /accounts/{name}/suspend. With stop=true its instances are stopped, once
@@ -50,6 +55,15 @@ func (s *Server) suspendInstances(
 ) (out Suspension, launching bool, err error) {
 	out = Suspension{Account: a.Name, GoOn: map[string]string{}}
 	err = s.DB.Write(ctx, func(tx store.Tx) error {
+		databases, err := rds.Databases.List(ctx, tx, a.ID)
+		if err != nil {
+			return err
+		}
+		for _, d := range databases {
+			if len(d.Members) > 0 && !d.Stopped && !d.Deleting {
+				out.Databases, out.DatabasesStop = append(out.Databases, d.ARN()), d.Suspended
+			}
+		}
 		all, err := ec2.Instances.List(ctx, tx, a.ID)
 		for _, i := range all {
 			if i.Ending() || i.State == cloud.Stopped && !stop {

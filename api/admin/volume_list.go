@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"path/filepath"
@@ -75,7 +76,7 @@ func (s *Server) listVolumes(r *http.Request) (list []Volume, err error) {
 		if account == "" {
 			volumes, err = ec2.Volumes.All(ctx, rx)
 		} else {
-			volumes, err = ec2.Volumes.List(ctx, rx, account)
+			volumes, err = volumesOfTenant(ctx, rx, account)
 		}
 		if err == nil {
 			statuses, err = ec2.VolumeStatuses(ctx, rx, volumes)
@@ -98,6 +99,16 @@ func (s *Server) listVolumes(r *http.Request) (list []Volume, err error) {
 		}
 	}
 	return list, s.DB.Read(ctx, func(rx store.Rx) error { return nameVolumes(ctx, rx, list) })
+}
+
+// volumesOfTenant includes those of its databases.
+func volumesOfTenant(ctx context.Context, rx store.Rx, tenant string) (all []cloud.Volume, _ error) {
+	accounts, err := withCompanion(ctx, rx, tenant)
+	for _, account := range accounts {
+		volumes, listErr := ec2.Volumes.List(ctx, rx, account)
+		all, err = append(all, volumes...), cmp.Or(err, listErr)
+	}
+	return all, err
 }
 
 // locatePool asks the zones with only one pool where that is, and fails unless some zone has a pool at this location.
@@ -126,8 +137,10 @@ func nameVolumes(ctx context.Context, rx store.Rx, list []Volume) error {
 		all[at] = owned{v.AccountID, v.ID}
 	}
 	found, err := namesOfOwned(ctx, rx, all)
+	tenants, tenantsErr := tenantsOf(ctx, rx, all, func(o *owned) string { return o.account })
 	for at, v := range list {
+		list[at].AccountID = cmp.Or(tenants[v.AccountID], v.AccountID)
 		list[at].Account, list[at].Name = names(found.Accounts).of(v.AccountID), found.Resources[v.ID]
 	}
-	return err
+	return cmp.Or(err, tenantsErr)
 }

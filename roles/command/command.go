@@ -110,6 +110,7 @@ func newApp(out io.Writer, p Program) *cli.Command {
 			eventsCommand(), explainCommand(), frontEndCommand(), reportCommand(p), selinuxCommand(p),
 			imageCommand(), installCommand(), instanceCommand(), instancesCommand(), membersCommand(),
 			metricsCommand(), nodeCommand(p), orphanCommand(), packCommand(), printCommand(), purgeCommand(p), pxeCommand(),
+			rdsCommand(),
 			replayCommand(), restoreCommand(p), setupCommand(), shutdownCommand(p.ShutDown), slaCommand(), storageCommand(p),
 			statusCommand(),
 			tasksCommand(), tokenCommand(), topCommand(), traceCommand(), uninstallCommand(), upgradeCommand(),

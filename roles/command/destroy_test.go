@@ -27,7 +27,7 @@ var sparing = map[string]string{
 		status, top, trace export, trace generate, usage, zone list, help, volume list`,
 	"it adds something, and deletes only what it has made": `account create, account domain add, account key create,
 		backup, backup key, ca replace, image import, image pull, image update-keys, install, orphan adopt, selftest, sim,
-		pack import, site-network add, sso allow, token create, zone add`,
+		pack import, rds recover, site-network add, sso allow, token create, zone add`,
 	"it changes a setting or ends an access, which the operator can give back": `account domain remove,
 		account key disable, account key enable, account limit, account policy remove, account policy set,
 		account reset-key-policy, account resume, account revoke-sessions, account suspend, automation hold, ca finish,

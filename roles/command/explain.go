@@ -24,7 +24,7 @@ func explainCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "explain",
 		Usage:     "show an instance's launch and placement, or why another resource waits or has failed",
-		ArgsUsage: "INSTANCE|VOLUME|REQUEST|BALANCER|TARGET-GROUP|STACK|GROUP|FUNCTION",
+		ArgsUsage: "INSTANCE|VOLUME|REQUEST|BALANCER|TARGET-GROUP|STACK|GROUP|FUNCTION|DATABASE",
 		Description: "Given the ID of an API request, it shows why an admission policy or a lack of capacity\n" +
 			"refused it. eucad audit --failed lists refused requests with their IDs.\n\n" +
 			"Given the name or ARN of a load balancer or target group, it shows why targets are unhealthy.\n\n" +
@@ -32,7 +32,9 @@ func explainCommand() *cli.Command {
 			"group, it shows the instances and the latest activities. If a load balancer or target group\n" +
 			"has the same name, write stack/NAME or group/NAME.\n\n" +
 			"For a Lambda function, it shows its guests, and what would keep another from starting. If\n" +
-			"anything else has the same name, write function/NAME.",
+			"anything else has the same name, write function/NAME.\n\n" +
+			"For a DB instance or cluster, it shows its servers, their nodes and pools, and what they wait\n" +
+			"for. If anything else has the same name, write rds/NAME.",
 		Flags:  []cli.Flag{jsonFlag()},
 		Action: explain,
 	}

@@ -25,6 +25,8 @@ func explainOwner(ctx context.Context, c *cli.Command, name string) error {
 		printStack(c.Writer, e.Stack, accountText(ctx, c, e.Stack.Account))
 	case e.Function != nil:
 		printFunction(c.Writer, e.Function, accountText(ctx, c, e.Function.Account))
+	case e.Database != nil:
+		printDatabase(c.Writer, e.Database, accountText(ctx, c, e.Database.Account))
 	default:
 		printGroup(c.Writer, e.Group, accountText(ctx, c, e.Group.Account))
 	}

@@ -55,6 +55,7 @@ var mainHelp = []struct {
 		{"pool", "list the pools that hold volumes, and move volumes"},
 		{"backup restore", "back up the cloud; restore all of it, or one item"},
 		{"recycle-bin", "list or purge deleted volumes, snapshots and images"},
+		{"rds", "give a deleted database's data back to its owner"},
 		{"storage", "continue after stored data is damaged or lost"},
 		{"orphan", "adopt or remove guests and data that have no record"},
 		{"deletions", "resume the deletions that a restore has paused"},

@@ -18,18 +18,19 @@ import (
 func packCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "pack",
-		Usage: "manage the read-only software of service guests, such as Lambda's runtimes",
+		Usage: "manage the read-only software of service guests, such as runtimes and database engines",
 		Commands: []*cli.Command{
 			{Name: "import", Usage: "install packs, or replace those with the same names", ArgsUsage: "FILE...",
-				Description: "Releases include packs, and scripts/image/pack builds them. Every function needs base.pack.\n" +
-					"Guests that have a replaced pack finish their calls, and are then terminated.",
+				Description: "Releases include packs, and scripts/image/pack builds them. Every guest needs base.pack.\n" +
+					"Functions' guests that have a replaced pack finish their calls, and are then terminated. Databases\n" +
+					"get it in their maintenance windows. An engine older than one that has run is refused.",
 				Flags: []cli.Flag{jsonFlag()}, Action: importPacks},
-			{Name: "list", Usage: "list the installed packs, and the missing ones that functions need",
+			{Name: "list", Usage: "list the installed packs, and the missing ones that functions or databases need",
 				Flags: []cli.Flag{jsonFlag()}, Action: listPacks},
 			destroying(naming("This removes a pack, for all accounts", removePack), &cli.Command{
 				Name: "remove", Usage: "remove a pack", ArgsUsage: "NAME",
 				Flags: []cli.Flag{jsonFlag(),
-					&cli.BoolFlag{Name: "force", Usage: "remove it even if functions use it; their calls then fail"}}}),
+					&cli.BoolFlag{Name: "force", Usage: "remove it even if functions or databases use it"}}}),
 		},
 	}
 }
@@ -61,13 +62,13 @@ func importPacks(ctx context.Context, c *cli.Command) error {
 
 func listPacks(ctx context.Context, c *cli.Command) error {
 	return show(ctx, c, "GET", admin.PacksPath, func(t table, all []admin.Pack) {
-		t.row("PACK", "VERSION", "AGE", "SIZE", "FUNCTIONS", "GUESTS")
+		t.row("PACK", "VERSION", "AGE", "SIZE", "FUNCTIONS", "DATABASES", "GUESTS")
 		for _, p := range all {
 			if p.Installed() {
 				age := admin.Roughly(max(time.Since(p.Built), 0))
-				t.row(p.Name, p.Version, age, byteSize(p.SizeBytes()), p.Functions, p.Guests)
+				t.row(p.Name, p.Version, age, byteSize(p.SizeBytes()), p.Functions, len(p.Databases), p.Guests)
 			} else {
-				t.row(p.Name, "missing", "", "", p.Functions, p.Guests)
+				t.row(p.Name, "missing", "", "", p.Functions, len(p.Databases), p.Guests)
 			}
 		}
 	})

@@ -37,6 +37,11 @@ func showSuspension(t table, s admin.Suspension) {
 			t.row(id, why)
 		}
 	}
+	if s.DatabasesStop {
+		t.row(fmt.Sprintf("databases stopped until the account is resumed: %d", len(s.Databases)))
+	} else if len(s.Databases) > 0 {
+		t.row(fmt.Sprintf("databases still running: %d", len(s.Databases)))
+	}
 }
 
 func resumeCommand() *cli.Command {

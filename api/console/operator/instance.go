@@ -44,13 +44,16 @@ func instanceActions(i *admin.InstanceDetail, url string) []ui.Action {
 	if i.MigrationObstacle != "" {
 		migrate.Disabled = "It cannot be live-migrated: " + i.MigrationObstacle + "."
 	}
+	if i.Service != nil && i.Service.Durable {
+		terminate.Disabled = "It serves a database, which only its owner can delete."
+	}
 	switch cloud.InstanceState(i.State) {
 	case cloud.Terminated:
 		return []ui.Action{output}
 	case cloud.Stopped, cloud.ShuttingDown:
 		return []ui.Action{migrate, output, terminate}
 	}
-	if i.Service != nil {
+	if i.Service != nil && !i.Service.Durable {
 		return []ui.Action{output, terminate}
 	}
 	return []ui.Action{migrate, output, {Label: "Stop", URL: url + "/stop"}, terminate}

@@ -150,7 +150,7 @@ func testViews(s *site, g cloud.Instance) {
 	s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
 		return ec2.PutPack(ctx, tx, cloud.Pack{Name: "python3.13", Built: tx.Now(), Image: cloud.PackFile{Hash: "a"}})
 	}))
-	s.eucad("pack list", `^python3\.13 .* 1 +2$`)
+	s.eucad("pack list", `^python3\.13 .* 1 +0 +2$`)
 	s.eucad("pack remove --yes python3.13", "error: .*used by 1 function")
 	s.eucad("pack remove --yes --force python3.13", "^removed")
 }

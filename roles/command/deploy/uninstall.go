@@ -93,11 +93,11 @@ func guestsProblem(j *job) error {
 		"has no record of", "it has %s guests or disks", j.facts["guests"])
 }
 
-// hasOnlyServiceGuests reports whether the cloud has some on a node, and no other instance.
+// hasOnlyServiceGuests reports whether the cloud has disposable ones on a node, and no other instance.
 func (d *Deployment) hasOnlyServiceGuests(ctx context.Context, node string) bool {
 	var all []admin.Instance
 	err := d.api.Call(ctx, "GET", "/nodes/"+url.PathEscape(node)+"/instances", &all)
-	isOwn := func(i admin.Instance) bool { return i.Service == nil }
+	isOwn := func(i admin.Instance) bool { return i.Service == nil || i.Service.Durable }
 	return err == nil && len(all) > 0 && !slices.ContainsFunc(all, isOwn)
 }
 
