@@ -55,6 +55,7 @@ func CheckContent(ctx context.Context, c *content.Checker, deep bool) ([]admin.F
 	case len(r.Missing)+len(r.Unchecked)+len(r.Undecryptable) == 0:
 		out = append(out, admin.Finding{OK: true, What: "no volume, snapshot, image or object has content yet"})
 	}
+	out = append(out, databaseFindings(ctx, c, &r)...)
 	for _, p := range r.Missing {
 		fix := contentFixes[p.Kind]
 		if object.InFolder(p.ID, string(traffic.Telemetry)) {
