@@ -16,6 +16,7 @@ var plainLoops = map[string]string{
 	"alarms":                       "it evaluates all alarms of a period together, under their accounts' budgets",
 	"alarm history":                "it deletes by age, in batches of rows",
 	"group metrics":                "it samples all groups once a minute, and changes nothing",
+	"database metrics":             "it samples all databases once a minute, and changes nothing",
 	"sessions":                     "its items are connections",
 	"events of calls":              "its items are a queue in memory",
 	"deliveries":                   "its items are in the messages database, with lanes for each account",
