@@ -9,7 +9,7 @@ fill_mysql() {
 	mv "$root" "$all"
 
 	# The pack gets only what runs. A plugin that it lacks cannot be loaded.
-	keep=(bin/{mysqld,mysql,mysqldump} lib/plugin/semisync_{source,replica}.so)
+	keep=(bin/{mysqld,mysql,mysqldump} lib/plugin/{semisync_source,semisync_replica,component_reference_cache}.so)
 	mkdir -p "$root/template"
 	(cd "$all" && cp -rL --parents "${keep[@]}" share/mysql/{charsets,english} "$root")
 	(cd "$all" && ldd "${keep[@]}") | awk -v all="$all/" 'index($0, "=> " all) { print $1 }' | sort -u |
@@ -36,7 +36,8 @@ mysql_template() {
 		--skip-sha256-password-auto-generate-rsa-keys --skip-caching-sha2-password-auto-generate-rsa-keys \
 		2>"$work/mysqld.log" || die "mysqld cannot initialize a data directory: $(cat "$work/mysqld.log")"
 	# After a clean shutdown, the server needs no redo log. Most of the other files' blocks are zeros.
-	rm -f "$data"/{auto.cnf,ib_buffer_pool,'#innodb_redo'/*}
+	rm -f "$data"/{auto.cnf,'#innodb_redo'/*}
+	: >"$data/ib_buffer_pool" # the pages that a start would load
 	cp -r --sparse=always "$data" "$data.sparse"
 	tar -C "$data.sparse" --sparse --owner=0 --group=0 -cf "$root/template/$1.tar" .
 }

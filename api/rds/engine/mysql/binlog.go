@@ -20,10 +20,10 @@ const (
 	checksumBytes = 4
 
 	// Offsets in an event's header:
-	typeAt, sizeAt, flagsAt = 4, 9, 17
+	typeAt, serverAt, sizeAt, flagsAt = 4, 5, 9, 17
 
-	formatEvent, gtidEvent = 15, 33
-	inUseFlag              = 1
+	rotateEvent, formatEvent, gtidEvent = 4, 15, 33
+	inUseFlag, artificialFlag           = 1, 0x20
 
 	// Offsets in a GTID event, which begins each transaction:
 	sourceAt, numberAt, timeAt = headerBytes + 1, headerBytes + 17, headerBytes + 42
@@ -96,6 +96,25 @@ func scan(f io.ReaderAt, at, end int64, accept func(transaction) bool) (int64, e
 		}
 	}
 	return at, nil
+}
+
+// announcement returns a file of the relay log that says that a file of the binary log follows, as a source does. The
+// applier needs that after a file that a restart has ended, to accept that sequence numbers begin again.
+func announcement(name string, f io.Reader) ([]byte, error) {
+	var start [1 << 10]byte
+	n, err := io.ReadFull(f, start[:])
+	format := start[magicBytes:]
+	size := int(binary.LittleEndian.Uint32(format[sizeAt:]))
+	if size < headerBytes || magicBytes+size > n || format[typeAt] != formatEvent {
+		return nil, errors.Join(fmt.Errorf("%s is not a binary log", name), err)
+	}
+	rotate := make([]byte, headerBytes)
+	rotate[typeAt], rotate[flagsAt] = rotateEvent, artificialFlag
+	copy(rotate[serverAt:sizeAt], format[serverAt:])
+	rotate = append(binary.LittleEndian.AppendUint64(rotate, magicBytes), name...)
+	binary.LittleEndian.PutUint32(rotate[sizeAt:], uint32(len(rotate)+checksumBytes))
+	rotate = binary.LittleEndian.AppendUint32(rotate, crc32.ChecksumIEEE(rotate))
+	return append(start[:magicBytes+size], rotate...), nil
 }
 
 // intactEvents returns the offset of the first event that is incomplete or has a wrong checksum, or the file's size.

@@ -79,7 +79,7 @@ func variables(s engine.Settings) map[string]string {
 
 // fixedOptions returns those that no parameter changes.
 func (e *Engine) fixedOptions(s engine.Settings, r record) map[string]string {
-	return map[string]string{
+	all := map[string]string{
 		"basedir": e.host.Pack, "datadir": e.data(""), "tmpdir": filepath.Join(e.host.Dir, engine.TempDir),
 		"plugin_dir": filepath.Join(e.host.Pack, "lib", "plugin"), "pid_file": e.run("mysql.pid"),
 		"lc_messages_dir": filepath.Join(e.host.Pack, "share", "mysql"), "log_error": e.textLog(errorLog),
@@ -98,15 +98,18 @@ func (e *Engine) fixedOptions(s engine.Settings, r record) map[string]string {
 
 		"server_id": fmt.Sprint(r.ServerID), "report_host": s.Server, "super_read_only": onOff(r.Replica),
 		"skip_replica_start": "1", "replica_net_timeout": "4", "relay_log_recovery": onOff(r.Replica && !r.Acknowledged),
-		// Replicas can then apply one client's commits in parallel. 8.4 knows nothing else.
-		"loose_binlog_transaction_dependency_tracking": "WRITESET",
-		"loose_mysql_native_password":                  "ON",
 
 		"plugin_load":                          "semisync_source.so;semisync_replica.so",
 		"rpl_semi_sync_source_wait_point":      "AFTER_SYNC",
 		"rpl_semi_sync_source_wait_no_replica": "1",
 		"rpl_semi_sync_source_timeout":         "1000000000000", // 30 years
 	}
+	if e.is80() { // as in 8.4, so that replicas can apply one client's commits in parallel
+		all["binlog_transaction_dependency_tracking"] = "WRITESET"
+	} else { // as in 8.0, for older clients
+		all["mysql_native_password"] = "ON"
+	}
+	return all
 }
 
 func (e *Engine) writeConfig(s engine.Settings, r record, overrides map[string]string) error {

@@ -182,6 +182,10 @@ func (e *Engine) connect(ctx context.Context, r record) (*server, error) {
 // close follows the exit of mysqld.
 func (s *server) close() {
 	s.workers.Wait()
+	s.disconnect()
+}
+
+func (s *server) disconnect() {
 	for _, session := range []session{s.monitor, s.admin, s.writer} {
 		session.db.Close() // nothing is left to lose
 	}
@@ -224,6 +228,7 @@ func (s *server) stop(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("stop mysqld: %w", err)
 	}
+	s.disconnect() // a shutdown would wait two seconds for the sessions
 	select {
 	case <-s.process.Signal(syscall.SIGTERM):
 		return nil

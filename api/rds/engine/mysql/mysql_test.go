@@ -69,6 +69,33 @@ func check(t testing.TB, err error) {
 	}
 }
 
+// admin returns the supervisor's session.
+func admin(s *enginetest.Server) session { return s.Engine.(*Engine).server.Load().admin }
+
+func connect(t *testing.T, s *enginetest.Server) enginetest.Client {
+	t.Helper()
+	c, err := s.Login()
+	check(t, err)
+	t.Cleanup(c.Close)
+	return c
+}
+
+func execAll(t *testing.T, c enginetest.Client, statements ...string) {
+	t.Helper()
+	for _, statement := range statements {
+		if err := c.Exec(t.Context(), statement); err != nil {
+			t.Fatalf("%s: %v", statement, err)
+		}
+	}
+}
+
+func expect(t *testing.T, s *enginetest.Server, query, want string) {
+	t.Helper()
+	if got := s.Query(query); got != want {
+		t.Errorf("%s: %s = %q, want %q", s.Settings.Server, query, got, want)
+	}
+}
+
 func TestEngine(t *testing.T) {
 	tier.Require(t, tier.Databases)
 	suite := enginetest.Suite{
@@ -80,4 +107,11 @@ func TestEngine(t *testing.T) {
 		Parameter: "innodb_lock_wait_timeout", Value: "1000", Show: "SELECT @@innodb_lock_wait_timeout",
 	}
 	suite.Run(t)
+	for name, test := range map[string]func(*testing.T, enginetest.Suite){
+		"MasterUser": testMasterUser, "ParameterTable": testParameterTable, "FirstStart": testFirstStart,
+		"HostileParameters": testHostileParameters, "ReplayEvents": testReplayEvents, "Promotion": testPromotion,
+		"Retention": testRetention,
+	} {
+		t.Run(name, func(t *testing.T) { test(t, suite) })
+	}
 }

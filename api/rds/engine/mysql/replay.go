@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -19,7 +20,10 @@ import (
 
 // replayChannel gets the archived files as its relay log. Unlike the default channel, it reads its index only when it is
 // created.
-const replayChannel = "replay"
+const (
+	replayChannel = "replay"
+	replayLog     = relayLog + "-" + replayChannel
+)
 
 // Replay implements engine.Engine. It leaves the engine stopped.
 func (e *Engine) Replay(ctx context.Context, want engine.Settings, dir string, until time.Time) error {
@@ -84,27 +88,12 @@ func (s *server) applyFiles(ctx context.Context, dir string, files []engine.LogF
 	if err := s.dropRelayLog(ctx); err != nil { // of an interrupted attempt
 		return err
 	}
-	const prefix = relayLog + "-" + replayChannel
-	leftovers, _ := filepath.Glob(s.data(prefix + ".*")) // the pattern is valid
-	for _, name := range leftovers {
-		if err := os.Remove(name); err != nil {
-			return err
-		}
-	}
-	var index strings.Builder
-	for i, file := range files {
-		name := fmt.Sprintf("./%s.%06d", prefix, i+1)
-		if err := s.place(s.data(name), filepath.Join(dir, file.Name), file.Size, i == len(files)-1); err != nil {
-			return err
-		}
-		index.WriteString(name + "\n")
-	}
-	if err := s.host.WriteFile(s.data(prefix+".index"), strings.NewReader(index.String())); err != nil {
+	if err := s.writeRelayLog(dir, files); err != nil {
 		return err
 	}
 	const channel = " FOR CHANNEL '" + replayChannel + "'"
 	err := s.admin.exec(ctx, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'archive.invalid', "+
-		"RELAY_LOG_FILE = './"+prefix+".000001', RELAY_LOG_POS = 4"+channel, "START REPLICA SQL_THREAD"+channel)
+		"RELAY_LOG_FILE = './"+replayLog+".000001', RELAY_LOG_POS = 4"+channel, "START REPLICA SQL_THREAD"+channel)
 	if err != nil {
 		return err
 	}
@@ -127,15 +116,42 @@ func (s *server) applyFiles(ctx context.Context, dir string, files []engine.LogF
 	return errors.Join(s.enableEvents(ctx), s.admin.exec(ctx, "FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS"))
 }
 
-// place makes a file of the relay log from an archived one, which stays for another attempt.
-func (s *server) place(to, from string, size int64, cut bool) error {
-	if !cut && os.Link(from, to) == nil {
-		return os.Chown(to, s.host.UID, s.host.GID)
+// writeRelayLog makes two of its files for each archived one, which stays for another attempt.
+func (s *server) writeRelayLog(dir string, files []engine.LogFile) error {
+	leftovers, _ := filepath.Glob(s.data(replayLog + ".*")) // the pattern is valid
+	for _, name := range leftovers {
+		if err := os.Remove(name); err != nil {
+			return err
+		}
 	}
-	f, err := os.Open(from)
-	if err != nil {
-		return err
+	var index []string
+	next := func() string {
+		index = append(index, fmt.Sprintf("./%s.%06d", replayLog, len(index)+1))
+		return s.data(index[len(index)-1])
 	}
-	defer f.Close()
-	return s.host.WriteFile(to, io.LimitReader(f, size))
+	add := func(file engine.LogFile, whole bool) error {
+		f, err := os.Open(filepath.Join(dir, file.Name))
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		before, err := announcement(file.Name, f)
+		if err != nil {
+			return err
+		}
+		if err := s.host.WriteFile(next(), bytes.NewReader(before)); err != nil {
+			return err
+		}
+		name := next()
+		if whole && os.Link(f.Name(), name) == nil {
+			return os.Chown(name, s.host.UID, s.host.GID)
+		}
+		return s.host.WriteFile(name, io.NewSectionReader(f, 0, file.Size))
+	}
+	for i, file := range files {
+		if err := add(file, i < len(files)-1); err != nil {
+			return err
+		}
+	}
+	return s.host.WriteFile(s.data(replayLog+".index"), strings.NewReader(strings.Join(index, "\n")+"\n"))
 }
