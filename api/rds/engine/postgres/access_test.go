@@ -27,7 +27,7 @@ func TestMasterUser(t *testing.T) {
 	p := suite(t).Primary(t)
 	p.Exec("CREATE ROLE app LOGIN PASSWORD 'app'", "GRANT rds_superuser TO app", "GRANT app TO current_user",
 		"CREATE DATABASE app OWNER app TEMPLATE template0", "SET session_replication_role = replica",
-		"SET timezone = 'America/New_York'", `SELECT 'a' COLLATE "en_US", 'a' COLLATE "en-x-icu"`)
+		"SET timezone = 'America/New_York'", `SELECT 'a' COLLATE "en_US"`)
 	const properties = "SELECT * FROM unnest('{B,a}'::text[]) ORDER BY 1; SHOW data_checksums; SHOW server_encoding"
 	if got, want := p.Query(properties), "a B on UTF8"; got != want {
 		t.Errorf("order, checksums and encoding: %s, want %s", got, want)

@@ -122,7 +122,8 @@ func TestReplayOfSeveralFiles(t *testing.T) {
 	p.Exec(fill+";"+fill, "CHECKPOINT")
 	// The subtransactions make this commit's record longer than a page.
 	p.Exec(`DO $$ BEGIN FOR i IN 1..3000 LOOP
-		BEGIN INSERT INTO big VALUES (i); EXCEPTION WHEN others THEN RAISE; END; END LOOP; INSERT INTO t VALUES (2); END $$`)
+			BEGIN INSERT INTO big VALUES (i); EXCEPTION WHEN others THEN RAISE; END;
+		END LOOP; INSERT INTO t VALUES (2); END $$`)
 	until := time.Now()
 	p.Exec("DROP TABLE big", "INSERT INTO t VALUES (3)")
 	skip(t, p, 1)
