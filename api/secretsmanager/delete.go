@@ -64,7 +64,7 @@ func (s *server) controller() service.Controller {
 		Suspended: service.Wait, InDoubt: service.Wait, Recurs: nextWindow, Replan: sm.ReplanRotations,
 		Step: func(ctx context.Context, secret store.Due) error {
 			return s.DB.Write(ctx, func(tx store.Tx) error {
-				return cmp.Or(sm.DeleteIfExpired(ctx, tx, secret.ID), sm.RotateIfDue(ctx, tx, secret.ID))
+				return cmp.Or(sm.DeleteIfExpired(ctx, tx, secret.ID), s.rotateIfDue(ctx, tx, secret.ID))
 			})
 		}}
 }

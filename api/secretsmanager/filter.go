@@ -45,7 +45,7 @@ func narrow(s *store.Selection[sm.Secret], filters []wire.Filter) {
 			s.HasTermPrefix(store.Prefixed(sm.TagKeyTerm, wanted)...)
 		case "tag-value":
 			s.HasTermPrefix(store.Prefixed(sm.TagValueTerm, wanted)...)
-		case "description", "all":
+		case "description", "owning-service", "all":
 		default:
 			s.Nothing()
 		}
@@ -58,6 +58,8 @@ func matches(secret *sm.Secret, key, value string) bool {
 		return strings.HasPrefix(secret.Name, value)
 	case "description":
 		return hasWords(secret.Description, value)
+	case "owning-service":
+		return secret.Owner.Service != "" && strings.HasPrefix(secret.Owner.Service, value)
 	case "tag-key":
 		return anyBegins(maps.Keys(secret.Tags), value)
 	case "tag-value":
@@ -69,7 +71,7 @@ func matches(secret *sm.Secret, key, value string) bool {
 		}
 		return hasWords(strings.Join(texts, " "), value)
 	}
-	return false // no secret has a primary region or an owning service
+	return false // no secret has a primary region
 }
 
 func anyBegins(texts iter.Seq[string], prefix string) bool {

@@ -39,7 +39,8 @@ func listPage(ctx context.Context, rx store.Rx, in *wire.ListSecretsInput) ([]sm
 func listEntry(secret *sm.Secret) wire.SecretListEntry {
 	e := wire.SecretListEntry{ARN: &secret.ARN, Name: &secret.Name, Description: service.Optional(secret.Description),
 		KmsKeyId: service.Optional(secret.KeyID), CreatedDate: &secret.Created, LastChangedDate: &secret.Changed,
-		LastAccessedDate: service.Optional(secret.Accessed), DeletedDate: service.Optional(secret.Deleted)}
+		LastAccessedDate: service.Optional(secret.Accessed), DeletedDate: service.Optional(secret.Deleted),
+		OwningService: service.Optional(secret.Owner.Service)}
 	describeRotation(&e, &secret.Rotation)
 	if secret.Tags != nil {
 		e.Tags = tags.To[wire.Tag](secret.Tags)

@@ -1,6 +1,7 @@
 package secretsmanager
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,7 +86,7 @@ func (s *server) openAny(ctx context.Context, rx store.Rx, action, id string, ke
 	case err == nil && secret.AccountID != service.Account(ctx):
 		err = checkOwner(ctx, rx, secret)
 	}
-	return secret, err
+	return secret, cmp.Or(err, checkNotOwned(secret, action))
 }
 
 // checkOwner keeps others from using the secrets of an account that cannot make calls itself.

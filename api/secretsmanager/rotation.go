@@ -34,6 +34,10 @@ func (s *server) openRotation(ctx context.Context, rx store.Rx, in *wire.RotateS
 	switch err := r.Rules.Check(rx.Now()); {
 	case err != nil:
 		return nil, cloud.Faultf(invalidParameter, "The RotationRules are not valid: %v.", err)
+	case secret.Owner.Service != "" && r.Function != "":
+		return nil, cloud.Faultf(invalidRequest, "%s rotates this secret, so it takes no function.", secret.Owner.Service)
+	case secret.Owner.Service != "":
+		return secret, nil
 	case r.Function == "":
 		return nil, cloud.Faultf(invalidRequest, "No Lambda rotation function ARN is associated with this secret.")
 	case !delivery.IsFunction(r.Function, s.Site.Region):
@@ -50,8 +54,8 @@ func (s *server) prepareRotation(ctx context.Context, in *wire.RotateSecretInput
 		secret, err = s.openRotation(ctx, rx, in)
 		return err
 	})
-	if err != nil {
-		return nil, err
+	if err != nil || secret.Owner.Service != "" {
+		return in, err
 	}
 	err = s.deliveries.Send(ctx, delivery.Delivery{Account: secret.AccountID, Service: sm.Principal,
 		SourceARN: secret.ARN, Target: secret.Rotation.Function, DryRun: true})
@@ -86,6 +90,10 @@ func (s *server) rotateSecret(
 	out := &wire.RotateSecretOutput{ARN: &secret.ARN, Name: &secret.Name, VersionId: new(cmp.Or(unfinished, token))}
 	switch {
 	case unfinished == "" && secret.Version(token) != nil: // the request is a repetition
+	case secret.Owner.Service != "" && now:
+		err = s.rotateOwned(ctx, tx, secret, token)
+	case secret.Owner.Service != "":
+		out.VersionId = nil
 	case now:
 		err = secret.Rotate(ctx, tx, *out.VersionId, false, traceOf(ctx))
 	case unfinished == "":
@@ -143,10 +151,11 @@ func (s *server) cancelRotateSecret(
 }
 
 func describeRotation(e *wire.SecretListEntry, r *sm.Rotation) {
-	if r.Function == "" {
+	if r.Function == "" && e.OwningService == nil {
 		return
 	}
-	e.RotationEnabled, e.RotationLambdaARN, e.LastRotatedDate = &r.Enabled, &r.Function, service.Optional(r.Last)
+	e.RotationEnabled, e.LastRotatedDate = &r.Enabled, service.Optional(r.Last)
+	e.RotationLambdaARN = service.Optional(r.Function)
 	e.RotationRules = service.Optional(wire.RotationRulesType{AutomaticallyAfterDays: service.Optional(r.Rules.Days),
 		ScheduleExpression: service.Optional(r.Rules.Expression), Duration: service.Optional(r.Rules.Duration)})
 	if !r.Next.IsZero() { // AWS gives the last second of the window
@@ -158,6 +167,7 @@ func describeRotation(e *wire.SecretListEntry, r *sm.Rotation) {
 func listWork(ctx context.Context, rx store.Rx, account string) ([]service.Work, error) {
 	all, err := sm.Rotating(ctx, rx, account)
 	return service.Convert(all, func(s *sm.Secret) service.Work {
-		return service.Work{Kind: "secret rotation", Name: s.Name, Targets: []string{s.Rotation.Function}}
+		return service.Work{Kind: "secret rotation", Name: s.Name,
+			Targets: []string{cmp.Or(s.Rotation.Function, s.Owner.ID)}}
 	}), err
 }

@@ -15,6 +15,11 @@ import (
 	sm "eucad/store/module/secretsmanager"
 )
 
+func (s *server) newSecret(account, name, description string) *sm.Secret {
+	return &sm.Secret{ARN: s.partialARN(account, name) + "-" + randomText(lower+upper+digits, suffixLength),
+		AccountID: account, Name: name, Description: description, Stages: map[string]string{}}
+}
+
 func (s *server) createSecret(
 	ctx context.Context, tx store.Tx, in *wire.CreateSecretInput,
 ) (*wire.CreateSecretOutput, error) {
@@ -22,8 +27,7 @@ func (s *server) createSecret(
 		return nil, errInvalidName
 	}
 	account := service.Account(ctx)
-	secret := &sm.Secret{ARN: s.partialARN(account, *in.Name) + "-" + randomText(lower+upper+digits, suffixLength),
-		AccountID: account, Name: *in.Name, Description: query.Val(in.Description), Stages: map[string]string{}}
+	secret := s.newSecret(account, *in.Name, query.Val(in.Description))
 	value, err := newValue(in.ClientRequestToken, in.SecretString, in.SecretBinary)
 	if err = cmp.Or(err, tagRules.Add(ctx, &secret.Tags, tags.From(in.Tags))); err != nil {
 		return nil, err
@@ -120,5 +124,5 @@ func (s *server) describeSecret(
 		CreatedDate: e.CreatedDate, LastChangedDate: e.LastChangedDate, LastAccessedDate: e.LastAccessedDate,
 		DeletedDate: e.DeletedDate, Tags: e.Tags, VersionIdsToStages: e.SecretVersionsToStages,
 		RotationEnabled: e.RotationEnabled, RotationLambdaARN: e.RotationLambdaARN, RotationRules: e.RotationRules,
-		LastRotatedDate: e.LastRotatedDate, NextRotationDate: e.NextRotationDate}, nil
+		LastRotatedDate: e.LastRotatedDate, NextRotationDate: e.NextRotationDate, OwningService: e.OwningService}, nil
 }

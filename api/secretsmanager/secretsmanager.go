@@ -13,6 +13,7 @@ import (
 type server struct {
 	service.Deps
 	deliveries *delivery.Queue
+	owned      Owned
 }
 
 var actions = service.Table[*server]{
@@ -39,8 +40,8 @@ var actions = service.Table[*server]{
 }
 
 // New returns Secrets Manager.
-func New(d service.Deps, deliveries *delivery.Queue) service.Service {
-	s := &server{d, deliveries}
+func New(d service.Deps, deliveries *delivery.Queue, owned Owned) service.Service {
+	s := &server{d, deliveries, owned}
 	deliveries.Register(sm.Principal, s.runRotation)
 	return service.Service{Model: wire.Model, Title: "Secrets Manager", Actions: service.Bind(s, actions),
 		Taggables: taggables(d), Work: listWork,
