@@ -26,7 +26,8 @@ func (s *server) describeCertificates(
 ) (*wire.DescribeCertificatesOutput, error) {
 	names := certificateNames
 	if name := in.CertificateIdentifier; name != nil {
-		if names = []string{*name}; !slices.Contains(certificateNames, *name) {
+		names = []string{*name}
+		if !slices.Contains(certificateNames, *name) {
 			return nil, certificateNotFound(*name)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"eucad/api/protocol"
-	"eucad/api/serviceguest"
+	"eucad/api/rds/control"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/rds"
@@ -60,8 +60,7 @@ func serverlessClass(c *rds.Cluster) (rds.Class, error) {
 
 // checkCapacity refuses a class for which no node in the subnets has room now.
 func checkCapacity(ctx context.Context, rx store.Rx, d *rds.Database, c rds.Class, subnets []string) error {
-	err := serviceguest.Fits(ctx, rx, serviceguest.Spec{Tenant: d.AccountID, Service: "rds", Pack: d.Pack,
-		Size: serviceguest.Size{CPUs: c.CPUs, MemoryMiB: c.MemoryMiB}, Network: serviceguest.Network{Subnets: subnets}})
+	err := control.Fits(ctx, rx, d, c, subnets)
 	if f, ok := errors.AsType[*cloud.Fault](err); ok {
 		return cloud.Faultf("InsufficientDBInstanceCapacity", "No host has room for a %s, with %d vCPUs and %d MiB of "+
 			"memory. Choose a smaller class, or ask the operator for capacity. %s", c.Class, c.CPUs, c.MemoryMiB, f.Msg)

@@ -109,6 +109,9 @@ func (s *server) follow(ctx context.Context, tx store.Tx, d *rds.Database, m *rd
 	own := &request{ApplyImmediately: r.ApplyImmediately, DBParameterGroupName: r.DBInstanceParameterGroupName}
 	if cmp.Or(m.Pending.Class, m.Class).Class == serverless {
 		own.DBInstanceClass = new(serverless)
+	} else { // the member's own change keeps waiting
+		m.Pending.Class = rds.Class{}
+		defer func() { m.Pending.Class = before.Pending.Class }()
 	}
 	if differs(&before, m) {
 		begin(&m.Status, rds.Modifying)

@@ -174,5 +174,5 @@ func (s *server) deleteDatabase(
 		}
 	}
 	d.Deleting, d.KeepBackups = true, !*cmp.Or(deleteBackups, new(true)) && d.RetentionDays > 0
-	return s.deleteSecret(ctx, tx, d)
+	return nil
 }

@@ -22,15 +22,16 @@ func (s *server) rebootInstance(
 		return nil, err
 	case isDeleting(d, m) || d.Stopped || m.Status == rds.Creating:
 		return nil, instanceUnavailable(m)
-	case !query.Val(in.ForceFailover):
-		m.Reboots++
-	case !m.MultiAZ:
+	case query.Val(in.ForceFailover) && !m.MultiAZ:
 		return nil, conflicting("ForceFailover cannot be specified since the instance is not configured for MultiAZ.")
-	case m.NeedsReboot:
-		m.Reboots++
-		fallthrough
-	default:
+	case query.Val(in.ForceFailover):
 		d.FailOver = rds.AnyMember
+	}
+	if !query.Val(in.ForceFailover) || m.NeedsReboot {
+		m.Reboots++
+	}
+	if m.MultiAZ { // the standby restarts first, and must not do so with the old ones
+		m.TakeParameters()
 	}
 	m.Status = rds.Rebooting
 	out, err := s.saveInstance(ctx, tx, d, m)
@@ -105,7 +106,7 @@ func (s *server) stopInstance(
 	case !isSettled(m.Status):
 		return nil, instanceUnavailable(m)
 	case query.Val(in.DBSnapshotIdentifier) != "":
-		_, err = s.addSnapshot(ctx, tx, d, m.Name, *in.DBSnapshotIdentifier, rds.Manual, nil)
+		_, err = s.addSnapshot(ctx, tx, d, m.Name, *in.DBSnapshotIdentifier, rds.Final, nil)
 	}
 	if err := cmp.Or(err, setPower(ctx, tx.Rx, d, rds.Stopping)); err != nil {
 		return nil, err

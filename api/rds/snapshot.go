@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"eucad/api/query"
 	"eucad/api/rds/wire"
@@ -47,7 +46,7 @@ func (s *server) addSnapshot(
 	}
 	var own map[string]string
 	var err error
-	if strings.HasPrefix(query.FromContext(ctx).Action, "Create") {
+	if p == rds.Manual {
 		own, err = s.admit(ctx, tx.Rx, target, list)
 	} else {
 		err = cmp.Or(s.checkFree(ctx, tx.Rx, target), tx.Allow(ctx, d.AccountID, rds.QuotaSnapshots, 1))
@@ -55,7 +54,7 @@ func (s *server) addSnapshot(
 	switch {
 	case err != nil:
 		return nil, err
-	case d.Source != nil:
+	case d.Source != nil && !d.Source.Until.IsZero():
 		return nil, fault("%s has no data yet, because its restore has not finished. A cluster's begins with its first "+
 			"instance. To delete it now, skip the final snapshot.", source)
 	}

@@ -22,6 +22,7 @@ import (
 	"eucad/api/messaging"
 	"eucad/api/quotas"
 	"eucad/api/rbin"
+	"eucad/api/rds"
 	"eucad/api/route53"
 	"eucad/api/s3"
 	"eucad/api/secretsmanager"
@@ -44,6 +45,8 @@ func (f *FrontEnd) newServices(env *action.Env, ec2Loops []service.Loop, outside
 	deliveries := delivery.New(d, f.Messages)
 	messages := messaging.Deps{Deps: d, Messages: f.Messages, Series: f.Series, Count: f.Books.Count}
 	recordsChanged := make(loop.Signal, 1)
+	passwords := secretsmanager.Owned{Deps: d, Service: "rds", Renew: rds.RenewPassword}
+	f.rds.DeleteSecret = passwords.Delete
 	all := []service.Service{
 		ec2.New(d, env, f.Books.Prices, ec2Loops...),
 		autoscaling.New(d, env, deliveries, f.Series),
@@ -64,9 +67,10 @@ func (f *FrontEnd) newServices(env *action.Env, ec2Loops []service.Loop, outside
 		acm.New(d, recordsChanged),
 		route53.New(d, deliver.AnswerDNS, recordsChanged.Wake),
 		ssm.New(d, f.agents),
-		secretsmanager.New(d, deliveries),
+		secretsmanager.New(d, deliveries, passwords),
 		logs.New(d, f.Telemetry, f.Series),
 		f.functions.service(messages, deliveries, f.objects),
+		rds.New(rds.Options{Deps: d, Databases: f.rds, Guests: f.functions.guests, Secrets: passwords}),
 		cloudformation.New(d, f.functions.providers),
 		cloudtrail.New(d, f.gate.Trail),
 		quotas.New(d),

@@ -32,6 +32,9 @@ type Options struct {
 
 	// Certify issues a server's certificate.
 	Certify func(ca authority.State, names []string, lifetime time.Duration) (*tls.Certificate, error)
+
+	// DeleteSecret deletes a managed master password. It stays until the end, because a deletion can be cancelled.
+	DeleteSecret func(ctx context.Context, tx store.Tx, arn string) error
 }
 
 // A Manager runs the controller of each database.

@@ -120,6 +120,10 @@ func (p *pass) finishDeletion() {
 	if d.Cluster != nil {
 		p.event(arn, "deletion", 171, "DB cluster deleted")
 	}
+	if d.Secret != nil {
+		p.check(p.DeleteSecret(p.ctx, p.tx, d.Secret.ARN))
+		d.Secret = nil
+	}
 	p.endChain()
 	d.Deleted, d.FormerName, d.Source, d.Password, d.Replication = p.now, name, nil, nil, rds.Replication{}
 }
