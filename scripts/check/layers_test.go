@@ -54,7 +54,8 @@ var rules = []struct{ pkg, may, why string }{
 	{"roles/frontend/localdisk", "roles/(loop|node|peer)|store|hyper$|hyper/disk",
 		"it has both ends of a disk's migration"},
 	{"roles/testguest", "OWN|hyper/disk|net/dhcp/dhclient", "it runs inside a guest"},
-	{"roles/supervisor", "OWN|api/lambda/worker|api/rds/(engine|server)|net/(dhcp/dhclient|link)", "it runs inside a guest"},
+	{"roles/supervisor", "OWN|api/lambda/worker|api/rds/(engine|server)|net/(dhcp/dhclient|link)",
+		"it runs inside a guest"},
 	{"roles/frontend",
 		"OWN|roles/(config|loop|peer|plan|supervisor$|support|testguest|command/catalog)|" +
 			"api|store|hyper$|hyper/disk|net/fabric",

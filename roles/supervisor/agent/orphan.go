@@ -36,7 +36,8 @@ func deadOrphans() (pids []int) {
 		return nil
 	}
 	for _, info := range readFiles("/proc/self/fdinfo/*") {
-		pids = slices.DeleteFunc(pids, func(pid int) bool { return strings.Contains(info, fmt.Sprintf("\nPid:\t%d\n", pid)) })
+		isOwn := func(pid int) bool { return strings.Contains(info, fmt.Sprintf("\nPid:\t%d\n", pid)) }
+		pids = slices.DeleteFunc(pids, isOwn)
 	}
 	return pids
 }
