@@ -4,6 +4,7 @@
 fill_mysql() {
 	local all=$work/mysql file keep
 	has_conda || die "$name comes from conda-forge, because Debian has no MySQL: install micromamba"
+	need zic
 	from_conda "mysql-server=${name#mysql}" "mysql-client=${name#mysql}" tzdata
 	version=$(jq -r 'select(.Name == "mysql-server") | .Version' "$work/packages")
 	mv "$root" "$all"
@@ -15,10 +16,11 @@ fill_mysql() {
 	(cd "$all" && ldd "${keep[@]}") | awk -v all="$all/" 'index($0, "=> " all) { print $1 }' | sort -u |
 		while read -r file; do cp -L "$all/lib/$file" "$root/lib"; done
 
-	rm -rf "$all"/share/zoneinfo/{posix,right}
+	# MySQL reads only the transitions that tzdata's own slim files leave out.
+	zic -b fat -d "$work/zones" "$all/share/zoneinfo/tzdata.zi"
 	{
 		echo 'USE mysql;'
-		"$all/bin/mysql_tzinfo_to_sql" "$all/share/zoneinfo" 2>/dev/null # it warns of each file that is no zone
+		"$all/bin/mysql_tzinfo_to_sql" "$work/zones"
 		cat "$here/pack.d/mysql.sql"
 	} >"$work/init.sql"
 	mysql_template 0

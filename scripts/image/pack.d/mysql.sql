@@ -33,4 +33,18 @@ BEGIN
 	CALL mysql.rds_check_thread(thread);
 	KILL QUERY thread;
 END$$
+
+-- With log_output=TABLE, these make room. The rows stay in a backup table until the next call.
+CREATE DEFINER=rdsadmin@localhost PROCEDURE mysql.rds_rotate_general_log()
+BEGIN
+	DROP TABLE IF EXISTS mysql.general_log_new, mysql.general_log_backup;
+	CREATE TABLE mysql.general_log_new LIKE mysql.general_log;
+	RENAME TABLE mysql.general_log TO mysql.general_log_backup, mysql.general_log_new TO mysql.general_log;
+END$$
+CREATE DEFINER=rdsadmin@localhost PROCEDURE mysql.rds_rotate_slow_log()
+BEGIN
+	DROP TABLE IF EXISTS mysql.slow_log_new, mysql.slow_log_backup;
+	CREATE TABLE mysql.slow_log_new LIKE mysql.slow_log;
+	RENAME TABLE mysql.slow_log TO mysql.slow_log_backup, mysql.slow_log_new TO mysql.slow_log;
+END$$
 delimiter ;

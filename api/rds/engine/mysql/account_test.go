@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,7 +30,8 @@ func TestHashPassword(t *testing.T) {
 func testMasterUser(t *testing.T, suite enginetest.Suite) {
 	p, ctx := suite.Primary(t), t.Context()
 	const password = "the second password"
-	p.Settings.Parameters = map[string]string{"general_log": "1", "slow_query_log": "1", "long_query_time": "0"}
+	p.Settings.Parameters = map[string]string{"general_log": "1", "slow_query_log": "1", "long_query_time": "0",
+		"log_output": "FILE,TABLE"}
 	p.Settings.Password = password
 	p.Apply()
 	plain, err := login(ctx, p.Address(), "Master", password, "Shop", "false") // the first login needs the RSA key
@@ -41,8 +43,12 @@ func testMasterUser(t *testing.T, suite enginetest.Suite) {
 		"CREATE FUNCTION f() RETURNS INT RETURN 1", "CREATE DEFINER = app VIEW v AS SELECT f()",
 		"CREATE TRIGGER tr BEFORE INSERT ON t FOR EACH ROW SET @n = 1", "CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO DO 1",
 		"INSERT INTO t VALUES (1)", "SELECT * FROM sys.version",
+		"CALL mysql.rds_rotate_general_log", "CALL mysql.rds_rotate_slow_log",
 		"CREATE USER deputy IDENTIFIED BY 'deputy'",
 		"GRANT "+masterPrivileges+" ON *.* TO deputy WITH GRANT OPTION")
+	for table, want := range map[string]string{"general_log": "0", "general_log_backup": "1"} {
+		expect(t, p, "SELECT COUNT(*) FROM mysql."+table+" WHERE argument = 'CREATE ROLE staff'", want)
+	}
 	app, err := login(ctx, p.Address(), "app", "app", "Shop", "skip-verify")
 	check(t, err)
 	defer app.Close()
@@ -60,6 +66,7 @@ func testMasterUser(t *testing.T, suite enginetest.Suite) {
 	if packName == "mysql8.0" {
 		reset = "RESET MASTER"
 	}
+	refusals := []uint16{1044, 1045, 1094, 1095, 1142, 1227, 1290, 1370, 1698, 3630, 3879}
 	denied := []string{
 		reset, "PURGE BINARY LOGS BEFORE NOW()", "SET sql_log_bin = 0", "SET binlog_format = STATEMENT",
 		"SET GLOBAL sync_binlog = 0", "SET PERSIST_ONLY sync_binlog = 0", "SET gtid_next = ANONYMOUS", "SHUTDOWN",
@@ -69,13 +76,16 @@ func testMasterUser(t *testing.T, suite enginetest.Suite) {
 		"CREATE TABLE far (n INT) DATA DIRECTORY " + quote(p.Host.Run), "CREATE TABLESPACE far",
 		"INSTALL PLUGIN p SONAME 'p.so'", "INSTALL COMPONENT 'file://c'", "CREATE FUNCTION u RETURNS INT SONAME 'u.so'",
 		"UNINSTALL PLUGIN rpl_semi_sync_source",
-		"UPDATE mysql.user SET Super_priv = 'Y'", "DELETE FROM mysql.rds_heartbeat", "DROP PROCEDURE mysql.rds_check_thread",
-		"DROP DATABASE sys", "GRANT INSERT ON mysql.* TO app", "GRANT FILE ON *.* TO app", "GRANT rdsadmin@localhost TO app",
+		"UPDATE mysql.user SET Super_priv = 'Y'", "DELETE FROM mysql.rds_heartbeat",
+		"DROP PROCEDURE mysql.rds_check_thread",
+		"DROP DATABASE sys", "GRANT INSERT ON mysql.* TO app", "GRANT FILE ON *.* TO app",
+		"GRANT rdsadmin@localhost TO app",
 		"GRANT `mysql.session`@localhost TO app", "GRANT PROXY ON rdsadmin@localhost TO app",
 		"ALTER USER rdsadmin@localhost ACCOUNT LOCK", "RENAME USER rdsadmin@localhost TO rdsadmin",
 		"SET PASSWORD FOR rdsadmin@localhost = 'x'", "REVOKE SELECT ON *.* FROM rdsadmin@localhost",
 		"DROP USER " + replicas.String(),
-		"CREATE DEFINER = rdsadmin@localhost PROCEDURE p() DO 1", "CREATE DEFINER = `mysql.session`@localhost PROCEDURE p() DO 1",
+		"CREATE DEFINER = rdsadmin@localhost PROCEDURE p() DO 1",
+		"CREATE DEFINER = `mysql.session`@localhost PROCEDURE p() DO 1",
 		"CREATE DEFINER = rdsadmin@localhost VIEW w AS SELECT 1", "ALTER DEFINER = rdsadmin@localhost VIEW v AS SELECT 1",
 		"CREATE DEFINER = rdsadmin@localhost TRIGGER tr2 AFTER INSERT ON t FOR EACH ROW DO 1",
 		"CREATE DEFINER = rdsadmin@localhost EVENT e2 ON SCHEDULE EVERY 1 DAY DO DO 1",
@@ -86,14 +96,15 @@ func testMasterUser(t *testing.T, suite enginetest.Suite) {
 	}
 	for user, c := range map[string]enginetest.Client{"the master user": connect(t, p), "its deputy": deputy} {
 		for _, statement := range denied {
-			err := c.Exec(ctx, statement)
-			if !strings.Contains(" 1044 1045 1094 1095 1142 1227 1290 1370 1698 3879 ", fmt.Sprintf(" %d ", errorNumber(err))) {
+			if err := c.Exec(ctx, statement); !slices.Contains(refusals, errorNumber(err)) {
 				t.Errorf("%s: %s: %v, want a refusal", user, statement, err)
 			}
 		}
 	}
 	expect(t, p, "SELECT LOAD_FILE("+quote(filepath.Join(p.Host.Run, configFile))+") IS NULL", "1")
-	for _, user := range [][3]string{{adminUser, "", "skip-verify"}, {replicaUser, replicaPassword(p.Settings.Secret), "false"}} {
+	for _, user := range [][3]string{
+		{adminUser, "", "skip-verify"}, {replicaUser, replicaPassword(p.Settings.Secret), "false"},
+	} {
 		if c, err := login(ctx, p.Address(), user[0], user[1], "", user[2]); err == nil {
 			c.Close()
 			t.Errorf("%s has logged in with tls=%s", user[0], user[2])

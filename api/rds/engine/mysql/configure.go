@@ -64,7 +64,8 @@ func (e *Engine) Configure(ctx context.Context, want engine.Settings) (rejected 
 func (s *server) admit(ctx context.Context, want engine.Settings) error {
 	scheduler := strings.ToUpper(cmp.Or(want.Parameters["event_scheduler"], "ON"))
 	events := want.Open && !s.record.Replica && (scheduler == "ON" || scheduler == "1")
-	return s.admin.exec(ctx, "SET GLOBAL offline_mode = "+onOff(!want.Open), "SET GLOBAL event_scheduler = "+onOff(events))
+	return s.admin.exec(ctx, "SET GLOBAL offline_mode = "+onOff(!want.Open),
+		"SET GLOBAL event_scheduler = "+onOff(events))
 }
 
 // replicate applies the settings of replication and of the binary log.

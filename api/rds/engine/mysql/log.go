@@ -78,7 +78,7 @@ func (e *Engine) binaryLogs(ctx context.Context) (files []engine.LogFile, _ erro
 }
 
 // LogFiles implements engine.Engine. The last file ends with a whole transaction, because recovery removes a partial
-// one. The bytes that change are byte 21 of a file, with the flag that it is in use, and no others.
+// one. Only the byte at offset 21 of a file changes, with the flag that it is in use.
 func (e *Engine) LogFiles(ctx context.Context) ([]engine.LogFile, error) {
 	s, err := e.running()
 	if err != nil {

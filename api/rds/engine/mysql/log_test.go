@@ -25,7 +25,8 @@ func createEvents(p *enginetest.Server) {
 
 func expectEvents(t *testing.T, s *enginetest.Server) {
 	t.Helper()
-	expect(t, s, "SELECT CONCAT(event_name, definer) FROM information_schema.events WHERE status = 'ENABLED'", "runsMaster@%")
+	expect(t, s, "SELECT CONCAT(event_name, definer) FROM information_schema.events WHERE status = 'ENABLED'",
+		"runsMaster@%")
 	s.Exec("CREATE TABLE go AS SELECT 1 AS n")
 	enginetest.Eventually(t, "the event runs", func() bool { return s.Query("SELECT n FROM t WHERE n >= 100") == "100" })
 }
@@ -36,6 +37,10 @@ func testReplayEvents(t *testing.T, suite enginetest.Suite) {
 	createEvents(p)
 	p.Kill()
 	p.Open()
+	p.Exec("CREATE TABLE many (n INT PRIMARY KEY)",
+		"CREATE PROCEDURE fill() BEGIN SET @n = 0; WHILE @n < 3000 DO "+
+			"INSERT INTO many VALUES (@n := @n + 1); END WHILE; END",
+		"CALL fill")
 	long := connect(t, p)
 	execAll(t, long, "BEGIN", "INSERT INTO t VALUES (1)")
 	p.Insert(2)
@@ -43,8 +48,17 @@ func testReplayEvents(t *testing.T, suite enginetest.Suite) {
 	execAll(t, long, "COMMIT")
 
 	log := p.Archive()
+	interrupted := make(chan error, 1)
+	go func() { interrupted <- restored.Replay(ctx, restored.Settings, log, until) }()
+	enginetest.Eventually(t, "the replay is under way", func() bool {
+		_, err := os.Stat(filepath.Join(restored.LogDir(), "Shop", "many.ibd"))
+		return err == nil || len(interrupted) > 0
+	})
+	restored.Kill()
+	t.Logf("the interrupted replay has returned %v", <-interrupted)
 	check(t, restored.Replay(ctx, restored.Settings, log, until))
 	restored.Open()
+	expect(t, restored, "SELECT COUNT(*) FROM many", "3000")
 	restored.Has("2")
 	expectEvents(t, restored)
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// caching_sha2_password stores a prefix with the thousands of rounds, a salt, and the result of SHA-256 crypt. Libraries
-// for that cut the salt to 16 bytes.
+// caching_sha2_password stores a prefix with the thousands of rounds, a salt, and the result of SHA-256 crypt.
+// Libraries for that cut the salt to 16 bytes.
 const (
 	hashPrefix = "$A$005$"
 	hashRounds = 5000

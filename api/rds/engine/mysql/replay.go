@@ -18,8 +18,8 @@ import (
 	"eucad/api/rds/engine"
 )
 
-// replayChannel gets the archived files as its relay log. Unlike the default channel, it reads its index only when it is
-// created.
+// replayChannel gets the archived files as its relay log. Unlike the default channel, it reads its index only when it
+// is created.
 const (
 	replayChannel = "replay"
 	replayLog     = relayLog + "-" + replayChannel

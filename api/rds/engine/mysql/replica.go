@@ -52,7 +52,8 @@ func broken(status row) string {
 func diverged(ctx context.Context, s session, status row) (bool, error) {
 	const all = "':1-9223372036854775806,'"
 	subset, err := s.value(ctx, fmt.Sprintf("GTID_SUBSET(%s, CONCAT(server_uuid, %s, @@server_uuid, %[2]s, inherited))",
-		quote(status["Executed_Gtid_Set"]), all), "FROM mysql.rds_promotion WHERE server_uuid = "+quote(status["Source_UUID"]))
+		quote(status["Executed_Gtid_Set"]), all),
+		"FROM mysql.rds_promotion WHERE server_uuid = "+quote(status["Source_UUID"]))
 	return subset == "0", err
 }
 
@@ -85,8 +86,8 @@ func (s *server) follow(ctx context.Context, want engine.Settings) error {
 	if next.acknowledge {
 		syncEvery = 1
 	}
-	statements = append(statements, fmt.Sprintf("SET GLOBAL sync_relay_log = %d, GLOBAL rpl_semi_sync_replica_enabled = %s",
-		syncEvery, onOff(next.acknowledge)))
+	statements = append(statements, fmt.Sprintf(
+		"SET GLOBAL sync_relay_log = %d, GLOBAL rpl_semi_sync_replica_enabled = %s", syncEvery, onOff(next.acknowledge)))
 	host, port := next.source.Addr().String(), strconv.Itoa(int(next.source.Port()))
 	address := "CHANGE REPLICATION SOURCE TO SOURCE_HOST = " + quote(host) + ", SOURCE_PORT = " + port
 	switch {
@@ -165,7 +166,8 @@ func (e *Engine) Promote(ctx context.Context) error {
 	if err := s.admin.exec(ctx, "SET GLOBAL super_read_only = OFF"); err != nil {
 		return err
 	}
-	if err := s.writer.exec(ctx, "REPLACE INTO mysql.rds_promotion VALUES (1, @@server_uuid, @@gtid_executed)"); err != nil {
+	err = s.writer.exec(ctx, "REPLACE INTO mysql.rds_promotion VALUES (1, @@server_uuid, @@gtid_executed)")
+	if err != nil {
 		return err
 	}
 	if err := errors.Join(s.enableEvents(ctx), s.admitReplicas(ctx, s.settings.Secret)); err != nil {
