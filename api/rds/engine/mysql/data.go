@@ -89,7 +89,7 @@ func (e *Engine) makeDirs(names ...string) (err error) {
 // extract unpacks a template over the data directory. Unlike archive/tar, tar keeps the holes that are most of it.
 func (e *Engine) extract(ctx context.Context, lowerCase string) error {
 	template := filepath.Join(e.host.Pack, "template", lowerCase+".tar")
-	c := e.host.Command(ctx, "tar", "-xf", template, "-b", "2048", "--no-same-owner", "-C", e.data(""))
+	c := e.host.Command(ctx, "/bin/tar", "-xf", template, "-b", "2048", "--no-same-owner", "-C", e.data(""))
 	c.Dir = e.data("")
 	if out, err := c.CombinedOutput(); err != nil {
 		return fmt.Errorf("extract %s: %w: %s", template, err, out)

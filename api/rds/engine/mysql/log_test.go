@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -147,4 +148,60 @@ func testRetention(t *testing.T, suite enginetest.Suite) {
 	beginsWith(16 - 8)
 	r.Open()
 	r.Await("broken", func(s engine.State) bool { return strings.Contains(s.Broken, "purged") })
+}
+
+// testLoad takes snapshots, rotates the log, and kills both servers while clients commit.
+func testLoad(t *testing.T, suite enginetest.Suite) {
+	p, ctx := suite.Primary(t), t.Context()
+	p.Settings.LogLimit = 2 << 20
+	var mu sync.Mutex
+	var committed []string
+	progress := func() []string {
+		mu.Lock()
+		target := len(committed) + 300
+		mu.Unlock()
+		var seen []string
+		enginetest.Eventually(t, "clients commit", func() bool {
+			mu.Lock()
+			defer mu.Unlock()
+			seen = slices.Clone(committed)
+			return len(seen) >= target
+		})
+		return seen
+	}
+	hasAll := func(s *enginetest.Server, want []string) {
+		t.Helper()
+		expect(t, s, "SELECT COUNT(*) FROM t WHERE n IN ("+strings.Join(want, ",")+")", fmt.Sprint(len(want)))
+	}
+	var clients sync.WaitGroup
+	for first := range 4 {
+		c := connect(t, p)
+		clients.Go(func() {
+			for n := first; c.Exec(ctx, fmt.Sprintf("INSERT INTO t SELECT %d WHERE SLEEP(0.03) = 0", n)) == nil; n += 4 {
+				mu.Lock()
+				committed = append(committed, fmt.Sprint(n))
+				mu.Unlock()
+			}
+		})
+	}
+	progress()
+	restored, standby := p.Copy("restored", false), p.Replica("standby", true)
+	p.Settings.Standby = "standby"
+	p.Apply()
+	p.Await("in sync", func(s engine.State) bool { return s.StandbyHasAll })
+	progress()
+	standby.Kill()
+	standby.Open()
+	archived := progress()
+	log := p.Archive()
+	standby.Kill()
+	p.Kill()
+	clients.Wait()
+
+	standby.Open()
+	check(t, standby.Promote(ctx))
+	hasAll(standby, committed)
+	check(t, restored.Replay(ctx, restored.Settings, log, time.Now()))
+	restored.Open()
+	hasAll(restored, archived)
 }

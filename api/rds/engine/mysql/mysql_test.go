@@ -110,7 +110,7 @@ func TestEngine(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, enginetest.Suite){
 		"MasterUser": testMasterUser, "ParameterTable": testParameterTable, "FirstStart": testFirstStart,
 		"HostileParameters": testHostileParameters, "ReplayEvents": testReplayEvents, "Promotion": testPromotion,
-		"Retention": testRetention,
+		"Retention": testRetention, "Load": testLoad,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, suite) })
 	}
