@@ -10,6 +10,12 @@ import (
 	"eucad/store/module/ec2"
 )
 
+// The codes of Faults about a volume.
+const (
+	WrongState       = "IncorrectState"
+	TooManySnapshots = "ConcurrentSnapshotLimitExceeded" // for now
+)
+
 // A Disk describes the volume of a durable guest.
 type Disk struct {
 	cloud.VolumeKind
@@ -39,7 +45,7 @@ func addVolume(ctx context.Context, tx store.Tx, i *cloud.Instance, d Disk) erro
 	if d.Existing != "" {
 		var err error
 		if v, _, err = ec2.Volumes.Find(ctx, tx, d.Existing); v.State != cloud.VolumeAvailable {
-			return cmp.Or(err, error(cloud.Faultf("IncorrectState", "The volume %s is not available.", d.Existing)))
+			return cmp.Or(err, error(cloud.Faultf(WrongState, "The volume %s is not available.", d.Existing)))
 		}
 	}
 	v.State, v.VolumeAttachment = cloud.VolumeInUse, cloud.VolumeAttachment{InstanceID: i.ID, Device: i.RootDevice,

@@ -37,10 +37,10 @@ type Desired struct {
 	// Version orders states, so that a deposed front end cannot bring back an older one.
 	Version uint64
 
-	Database string // a volume that has another one's is a restored copy
-	Epoch    uint64 // a server refuses one that is older than its volume's
-	Role     Role
-	New      bool // only then may a blank volume get an empty database
+	DatabaseID string // a volume that has another one's is a restored copy
+	Epoch      uint64 // a server refuses one that is older than its volume's
+	Role       Role
+	New        bool // only then may a blank volume get an empty database
 	engine.Settings
 
 	// Partner is the primary of the standby, or the standby of a primary. A primary asks it for leases, and needs one

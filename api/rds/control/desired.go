@@ -16,14 +16,14 @@ const logShare = 4
 // desired returns a server's state as the row now describes it.
 func (p *pass) desired(s *rds.Server) channel.Desired {
 	d, m, primary := &p.d, p.d.Member(s.Member), p.primary()
-	out := channel.Desired{Version: d.Version, Database: d.ID, Epoch: d.Epoch, Role: channel.Stopped,
+	out := channel.Desired{Version: d.Version, DatabaseID: d.ID, Epoch: d.Epoch, Role: channel.Stopped,
 		Settings: engine.Settings{Server: s.ID}}
 	if m == nil || !s.Stopping.IsZero() {
 		return out
 	}
 	out.Port, out.CPUs, out.MemoryMiB, out.LogLimit = s.Port, s.Class.CPUs, s.Class.MemoryMiB, s.SizeGiB<<30/logShare
 	out.Parameters = parameter.Resolve(d.Engine, d.Pack, m.Parameters, out.CPUs, out.MemoryMiB)
-	out.MasterUser, out.Settings.Database = d.MasterUser, d.Name
+	out.MasterUser, out.Database = d.MasterUser, d.Name
 	out.Secret = hex.EncodeToString(p.tx.DeriveKey("the replication of " + d.ID)[:16]) // MySQL takes 32 characters
 	if s.ID != d.Primary {
 		out.Role, out.Source = channel.Replica, netip.AddrPortFrom(primary.Peer, uint16(primary.Port))

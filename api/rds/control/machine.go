@@ -104,7 +104,7 @@ func (p *pass) launch(s *rds.Server, member *rds.Member) {
 	var id string
 	if fault := p.try(func() error {
 		if err = cmp.Or(err, p.noSupervisor); err != nil {
-			return cloud.Faultf("InternalFailure", "%v", err)
+			return cloud.Faultf(serviceguest.WrongState, "%v", err)
 		}
 		if want.Network.Subnets, err = serviceguest.SubnetsIn(p.ctx, p.tx.Rx, group.Subnets, zone); err == nil {
 			id, err = p.Guests.Launch(p.ctx, p.tx, want)
@@ -155,7 +155,7 @@ func (p *pass) refused(s *rds.Server, fault *cloud.Fault) {
 	switch fault.Code {
 	case serviceguest.NoCapacity:
 		status = rds.NoCapacity
-	case serviceguest.NoPack, "InternalFailure", "IncorrectState":
+	case serviceguest.NoPack, serviceguest.WrongState:
 		status = rds.Failed
 	}
 	if p.d.ServersOf(s.Member)[0] == s {
@@ -230,7 +230,8 @@ func (p *pass) restart(s *rds.Server, m *serviceguest.Machine, member *rds.Membe
 	i := &m.Instance
 	switch rest := failedStartRest - p.now.Sub(s.Started); {
 	case deletion.StoppedByOperator(i) && s.Stopping.IsZero():
-		p.refused(s, &cloud.Fault{Code: "IncorrectState", Msg: "The cloud's operator has stopped it. A reboot starts it."})
+		p.refused(s, &cloud.Fault{Code: serviceguest.WrongState,
+			Msg: "The cloud's operator has stopped it. A reboot starts it."})
 		p.again(retryEvery)
 		return
 	case s.Stopping.IsZero() && rest > 0:

@@ -11,6 +11,8 @@ import (
 	"eucad/store/module/rds"
 )
 
+const invalidRestore = "InvalidRestoreFault"
+
 // Refresh brings the archived logs of databases up to date, as far as that takes under a second. Call it outside any
 // transaction, before Restorable or SourceAt.
 func (m *Manager) Refresh(ctx context.Context, ids ...string) {
@@ -91,7 +93,7 @@ func (m *Manager) SourceAt(
 		return source, base, cloud.Faultf("PointInTimeRestoreNotEnabled", "%s has no automated backups, because its "+
 			"backup retention period is 0.", d.Identifier())
 	case len(all) == 0:
-		return source, base, cloud.Faultf("InvalidRestoreFault", "%s has no automated backup yet.", d.Identifier())
+		return source, base, cloud.Faultf(invalidRestore, "%s has no automated backup yet.", d.Identifier())
 	case t.IsZero():
 		t = all[len(all)-1].Until
 	}
@@ -113,15 +115,16 @@ func (m *Manager) SourceAt(
 }
 
 func outside(all []span, t time.Time) error {
-	const code, layout = "InvalidRestoreFault", "2006-01-02T15:04:05.000Z"
+	const layout = "2006-01-02T15:04:05.000Z"
 	switch next := slices.IndexFunc(all, func(s span) bool { return s.from.After(t) }); next {
 	case 0:
-		return cloud.Faultf(code, "The time is before the earliest restorable time, %s.", all[0].from.UTC().Format(layout))
+		return cloud.Faultf(invalidRestore, "The time is before the earliest restorable time, %s.",
+			all[0].from.UTC().Format(layout))
 	case -1:
-		return cloud.Faultf(code, "The time is after the latest restorable time, %s.",
+		return cloud.Faultf(invalidRestore, "The time is after the latest restorable time, %s.",
 			all[len(all)-1].Until.UTC().Format(layout))
 	default:
-		return cloud.Faultf(code, "The archived log has a gap from %s to %s, such as a failover leaves. Choose a time "+
-			"before or after it.", all[next-1].Until.UTC().Format(layout), all[next].from.UTC().Format(layout))
+		return cloud.Faultf(invalidRestore, "The archived log has a gap from %s to %s, such as a failover leaves. "+
+			"Choose another time.", all[next-1].Until.UTC().Format(layout), all[next].from.UTC().Format(layout))
 	}
 }

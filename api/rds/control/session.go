@@ -14,6 +14,7 @@ import (
 
 	"eucad/api/rds/channel"
 	"eucad/api/serviceguest"
+	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
 	"eucad/store/cloud/authority"
 )
@@ -62,7 +63,7 @@ type session struct {
 }
 
 func (s *session) run(ctx context.Context) {
-	for delay := redialMin; ; delay = min(2*delay, redialMax) {
+	for delay := redialMin; ; delay = backoff.Next(delay, redialMin, redialMax) {
 		g, err := s.dial(ctx, s.boot.instance)
 		hangs := errors.Is(err, context.DeadlineExceeded)
 		if err == nil {

@@ -171,7 +171,7 @@ func (p *pass) begin(s *rds.Snapshot) {
 		return err
 	})
 	if fault != nil {
-		if fault.Code != "ConcurrentSnapshotLimitExceeded" {
+		if fault.Code != serviceguest.TooManySnapshots {
 			p.fail(s, fault.Msg)
 		}
 		return

@@ -88,7 +88,7 @@ func failOver(t *testing.T, name, pack string, withLease bool) error {
 	cert, key := enginetest.Certificate(t)
 	login := rdstest.Login{Engine: name, User: "owner", Password: "a-password", Database: "shop",
 		TLS: &tls.Config{InsecureSkipVerify: true}, Dial: new(net.Dialer).DialContext}
-	a := startNode(t, enginetest.NewHost(t, pack), login.IsMySQL(), channel.Desired{Database: "db", Epoch: 1, New: true,
+	a := startNode(t, enginetest.NewHost(t, pack), login.IsMySQL(), channel.Desired{DatabaseID: "db", Epoch: 1, New: true,
 		Role: channel.Primary, Settings: engine.Settings{Server: "a", Port: 15432, CPUs: 1, MemoryMiB: 512, TLSCert: cert,
 			TLSKey: key, MasterUser: login.User, Password: login.Password, Database: login.Database, Secret: "secret",
 			Replicas: []string{"b"}, LogLimit: 1 << 30}})

@@ -119,9 +119,9 @@ func (s *Server) prepare(ctx context.Context, d *channel.Desired) error {
 	}
 	r = s.currentRecord()
 	next := r
-	next.Database, next.Epoch, next.Primary = d.Database, d.Epoch, d.Role == channel.Primary
+	next.Database, next.Epoch, next.Primary = d.DatabaseID, d.Epoch, d.Role == channel.Primary
 	next.Version, next.Replaying = s.Engine.Version(), false
-	if r.Database != d.Database {
+	if r.Database != d.DatabaseID {
 		next.Key = newKey()
 	} else if r.Epoch == next.Epoch && r.Primary == next.Primary && r.Version == next.Version && !r.Replaying {
 		return nil
@@ -136,7 +136,7 @@ func (s *Server) create(ctx context.Context, d *channel.Desired, r record) error
 	if files, _ := os.ReadDir(filepath.Join(s.Dir, engine.DataDir)); !d.New || len(files) > 0 && !r.Creating {
 		return errors.New("the volume does not have this database's data")
 	}
-	r = record{Database: d.Database, Server: d.Server, Epoch: d.Epoch, Primary: true, Creating: true, Key: newKey(),
+	r = record{Database: d.DatabaseID, Server: d.Server, Epoch: d.Epoch, Primary: true, Creating: true, Key: newKey(),
 		Version: s.Engine.Version()}
 	err := errors.Join(s.save(r, false), s.emptyDir(engine.DataDir), s.emptyDir(engine.LogsDir),
 		s.emptyDir(engine.TempDir))
