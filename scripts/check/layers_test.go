@@ -38,7 +38,7 @@ var rules = []struct{ pkg, may, why string }{
 	{"store/module/[^/]+", "OWN|" + engine + "|store/(traffic|module/(dedup|deletion|envelope|events|kms|outbox|series))",
 		"a module uses only those that serve several services"},
 	{"store/schema", engine + "|store/(module|traffic)", "it only lists the modules"},
-	{"store/backup", "OWN|" + engine + "|store/(block|object|schema|traffic|module/(deletion|ec2|kms))",
+	{"store/backup", "OWN|" + engine + "|store/(block|object|schema|traffic|module/(deletion|ec2|kms|rds))",
 		"modules own their rules for restores"},
 	{"hyper|net", "OWN", "hypervisors and networks know neither each other nor their users"},
 	{pipeline, pipeline + "|store$|store/cloud", "the pipeline knows no service"},

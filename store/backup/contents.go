@@ -14,6 +14,7 @@ import (
 	"eucad/store/backup/item"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
+	"eucad/store/module/rds"
 	"eucad/store/object"
 	"eucad/store/schema"
 )
@@ -90,6 +91,12 @@ func listRows(ctx context.Context, rx store.Rx) (all []Listed, _ error) {
 				if shown = !i.Ending() && i.Service == nil; len(i.Volumes) > 0 {
 					e.Data = newest[i.Volumes[0].VolumeID].Created
 				}
+			case store.Accounts:
+				a, _, _ := store.Accounts.Find(ctx, rx, e.ID)
+				shown = a.Tenant == ""
+			case rds.Snapshots:
+				s, _, _ := rds.Snapshots.Find(ctx, rx, e.ID)
+				shown = s.IsManual() && s.Usable()
 			case ec2.Snapshots:
 				s, _, _ := ec2.Snapshots.Find(ctx, rx, e.ID)
 				shown = s.State == cloud.SnapshotCompleted && !ec2.IsBackupSnapshot(&s) && s.Service == ""

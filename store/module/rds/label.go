@@ -36,8 +36,11 @@ func labelVolumes(ctx context.Context, tx store.Tx, w store.Writing, d *Database
 			err = cmp.Or(err, newErr, label(ctx, tx, v.AccountID, v.ID, name, &content))
 		case !s.Retired:
 			err = cmp.Or(err, label(ctx, tx, v.AccountID, v.ID, name+" (replica)", nil))
-		default: // it may be a former primary's, and keeps its content
-			err = cmp.Or(err, setTag(ctx, tx, v.AccountID, v.ID, nameTag, Service+"/"+name+" (retired)"))
+		default:
+			tags, tagsErr := tx.Tags(ctx, v.AccountID, "", v.ID)
+			if err = cmp.Or(err, tagsErr); tagValue(tags, contentTag) != "" {
+				err = cmp.Or(err, setTag(ctx, tx, v.AccountID, v.ID, nameTag, Service+"/"+name+" (former primary)"))
+			}
 		}
 	}
 	return err

@@ -114,7 +114,9 @@ func (l later) keepVolume(ctx context.Context, d *Database, s *Server) (bool, er
 		return false, err
 	}
 	v.Free()
-	v.LastEpoch, v.Move = max(v.LastEpoch, epoch), nil // a new lease fences its former guest
+	v.LastEpoch, v.Move = max(v.LastEpoch, epoch), nil
+	l.Notef("%s cannot start while a guest that the records lack has its volume open. Run: eucad orphan remove %s",
+		d.ARN(), s.Guest)
 	s.Serving, s.Address, s.Public, s.Peer = false, netip.Addr{}, netip.Addr{}, netip.Addr{}
 	return true, ec2.Volumes.Put(ctx, l.Tx, v)
 }
