@@ -6,6 +6,7 @@ package rds
 
 import (
 	"eucad/api/rds/control"
+	"eucad/api/rds/monitor"
 	"eucad/api/rds/wire"
 	"eucad/api/service"
 	"eucad/api/serviceguest"
@@ -18,6 +19,7 @@ type Options struct {
 	Databases *control.Manager
 	Guests    *serviceguest.Keeper
 	Secrets   Secrets
+	Monitor   *monitor.Monitor
 }
 
 type server struct{ Options }
@@ -61,6 +63,7 @@ var actions = service.Table[*server]{
 	"DescribeDBEngineVersions":               service.Read((*server).describeEngineVersions),
 	"DescribeDBInstanceAutomatedBackups":     service.Handle((*server).describeBackups),
 	"DescribeDBInstances":                    service.Handle((*server).describeInstances),
+	"DescribeDBLogFiles":                     service.Handle((*server).describeLogFiles),
 	"DescribeDBParameterGroups":              service.Read((*server).describeParameterGroups),
 	"DescribeDBParameters":                   service.Read((*server).describeParameters),
 	"DescribeDBSnapshotAttributes":           service.Read((*server).describeSnapshotAttributes),
@@ -74,6 +77,7 @@ var actions = service.Table[*server]{
 	"DescribeOrderableDBInstanceOptions":     service.Read((*server).describeOrderable),
 	"DescribePendingMaintenanceActions":      service.Read((*server).describeMaintenance),
 	"DescribeValidDBInstanceModifications":   service.Read((*server).describeValidModifications),
+	"DownloadDBLogFilePortion":               service.Handle((*server).downloadLogFile),
 	"FailoverDBCluster":                      service.Write((*server).failOverCluster),
 	"ListTagsForResource":                    service.Read((*server).listTags),
 	"ModifyDBCluster":                        service.Write((*server).modifyCluster),
@@ -105,7 +109,7 @@ var actions = service.Table[*server]{
 // New returns RDS.
 func New(o Options) service.Service {
 	return service.Service{Model: wire.Model, Title: "RDS", Actions: service.Bind(&server{o}, actions),
-		Taggables: taggables(o.Deps), Work: listWork, Permissions: permissions(),
+		Taggables: taggables(o.Deps), Work: listWork, Permissions: permissions(), Loops: []service.Loop{o.Monitor.Loop()},
 		Codes: service.Codes{Invalid: invalidValue, Unsupported: invalidCombination, Throttled: "Throttling"}}
 }
 

@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"context"
+	"net/http"
 
 	"eucad/api/lambda/pool"
 	"eucad/api/sigv4"
@@ -29,6 +30,9 @@ type Development struct {
 
 	// LocalFunctions says that handlers are processes of this host, which reach the cloud only at its endpoint.
 	LocalFunctions bool
+
+	// Databases reports metrics and logs in place of simulated guests, which have none. It may be nil.
+	Databases func(database, server string) http.RoundTripper
 }
 
 func (d Development) adapt(v *sigv4.Verifier) {

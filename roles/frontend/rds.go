@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"eucad/api/rds/control"
+	"eucad/api/rds/monitor"
 	"eucad/roles/peer"
 	"eucad/store/cloud/authority"
 )
@@ -14,4 +15,12 @@ func (f *FrontEnd) newRDS() *control.Manager {
 		Certify: func(ca authority.State, names []string, lifetime time.Duration) (*tls.Certificate, error) {
 			return peer.FixedCA(ca).Server(names, lifetime)
 		}})
+}
+
+func (f *FrontEnd) newRDSMonitor() *monitor.Monitor {
+	m := &monitor.Monitor{Deps: f.deps, Series: f.Series, Guest: f.rds.Guest}
+	if f.opt.Development.Databases != nil {
+		m.Guest = f.opt.Development.Databases
+	}
+	return m
 }

@@ -62,9 +62,9 @@ func (m *Monitor) pass(ctx context.Context) (time.Time, error) {
 func (m *Monitor) readDatabases(ctx context.Context) (map[string][]*rds.Database, error) {
 	byAccount := map[string][]*rds.Database{}
 	return byAccount, m.DB.Read(ctx, func(rx store.Rx) error {
-		all, err := rds.ListDatabases(ctx, rx, false)
-		for _, item := range all {
-			if d, _, err := rds.Databases.Find(ctx, rx, item.ID); err == nil && len(d.Members) > 0 { // check names damage
+		all, err := rds.Databases.All(ctx, rx)
+		for _, d := range all {
+			if len(d.Members) > 0 {
 				byAccount[d.AccountID] = append(byAccount[d.AccountID], &d)
 			}
 		}
