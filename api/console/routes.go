@@ -10,6 +10,7 @@ import (
 	"eucad/api/console/certificate"
 	"eucad/api/console/command"
 	"eucad/api/console/dashboard"
+	"eucad/api/console/database"
 	"eucad/api/console/dns"
 	"eucad/api/console/event"
 	"eucad/api/console/function"
@@ -69,6 +70,7 @@ func register(m *page.Mux, o Options) {
 
 	// Storage.
 	bucket.Register(tenant)
+	database.Register(tenant)
 	image.Register(tenant, m.Operator(), o.Imports)
 	kms.Register(tenant)
 	lifecycle.Register(tenant)

@@ -41,6 +41,7 @@ func TestEveryPage(t *testing.T) {
 		"spot-requests-_", "reservations-_", "usage", "operator-nodes-_-drain", "operator-audit-_+time",
 		"users-_", "users-_-delete", "roles-_", "groups-_", "kms-keys-_", "kms-keys-_-grants-revoke+grant",
 		"hosted-zones-_-records-edit+name+set+type", "health-checks-_-edit", "functions-upload+name",
+		"databases-restore+name", "databases-clusters-detail+name",
 		"secrets-policy+name", "operator-instances-_-migrate", "operator-instances-_-output",
 		"instances-_-role", "instances-_-rollback", "instances-launch+like", "buckets-_-empty",
 		"stacks-update+name", "stacks-execute+name", "stacks-drift+name", "web-services-release+name"} {
@@ -184,6 +185,7 @@ func (s *site) fill() {
 	fillDNS(c)
 	fillLogs(c)
 	s.fillFunctions()
+	s.fillDatabases()
 	s.fillSiteNetworks(vpc)
 	s.fillStack()
 

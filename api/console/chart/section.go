@@ -22,11 +22,18 @@ type Line struct {
 	label, stat string
 	metric      *wire.Metric
 	per         time.Duration
+	unit        float64
 }
 
 // Per returns l as a rate, which does not depend on the window's period.
 func (l Line) Per(d time.Duration) Line {
 	l.per = d
+	return l
+}
+
+// In returns l in a larger unit, such as 1 << 20 for a metric in bytes.
+func (l Line) In(unit float64) Line {
+	l.unit = unit
 	return l
 }
 
@@ -67,6 +74,9 @@ func Section(r *page.Request, fetch Fetcher, specs ...Spec) ui.Section {
 			queries, result.Label = queries[1:], &l.label
 			for i := 0; l.per != 0 && i < len(result.Values); i++ {
 				result.Values[i] /= float64(w.Period / l.per)
+			}
+			for i := 0; l.unit != 0 && i < len(result.Values); i++ {
+				result.Values[i] /= l.unit
 			}
 			if len(result.Values) > 0 {
 				lines = append(lines, result)

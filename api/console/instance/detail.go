@@ -6,6 +6,7 @@ import (
 
 	"al.essio.dev/pkg/shellescape"
 
+	"eucad/api/console/database"
 	"eucad/api/console/history"
 	"eucad/api/console/lookup"
 	"eucad/api/console/owner"
@@ -168,7 +169,8 @@ func network(r *page.Request, i *wire.Instance) ui.Section {
 	d.Add("Subnet", ui.Resource(query.Val(i.SubnetId)))
 	d.Add("Security groups", ui.List(groups...))
 	return ui.Section{Title: "Network", Body: []ui.Component{d}, Actions: []ui.Action{
-		r.Action("Change security groups", ui.Resource(*i.InstanceId).URL+"/security-groups", groupsPermission(i))}}
+		r.Action("Change security groups", ui.Resource(*i.InstanceId).URL+"/security-groups", groupsPermission(i)),
+		database.ConnectAction(r, *i.InstanceId)}}
 }
 
 // unknownUser stands for the user of an image that has been deregistered, or that was made from such a one.

@@ -13,6 +13,9 @@ import (
 // ServiceTag marks a stack as a web service. The stack passes it on to its resources.
 const ServiceTag = "web-service"
 
+// ServiceGroup is the logical ID of the security group of a web service's instances.
+const ServiceGroup = "ServerAccess"
+
 // ServiceLink returns a link to the page of the web service whose stack has an ID.
 func ServiceLink(stack string) ui.Value {
 	return ui.Link(owner.StackLink(stack).Text, page.URL("/web-services/detail", "name", stack))

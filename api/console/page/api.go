@@ -23,6 +23,7 @@ import (
 	"eucad/api/protocol"
 	quotas "eucad/api/quotas/wire"
 	rbin "eucad/api/rbin/wire"
+	rds "eucad/api/rds/wire"
 	route53 "eucad/api/route53/wire"
 	secretsmanager "eucad/api/secretsmanager/wire"
 	sns "eucad/api/sns/wire"
@@ -52,6 +53,7 @@ var models = map[string]*protocol.Model{
 	"eucad/api/logs/wire":           logs.Model,
 	"eucad/api/quotas/wire":         quotas.Model,
 	"eucad/api/rbin/wire":           rbin.Model,
+	"eucad/api/rds/wire":            rds.Model,
 	"eucad/api/route53/wire":        route53.Model,
 	"eucad/api/secretsmanager/wire": secretsmanager.Model,
 	"eucad/api/sns/wire":            sns.Model,

@@ -70,7 +70,7 @@ func show(r *page.Request, client *admin.Client) (*ui.Page, error) {
 	}
 	t := ui.Table{Label: "Quotas", Columns: []string{"Quota", "Service", "In use", "Limit"}}
 	for _, l := range limits {
-		q := row{label(l.Kind, l.Unit, l.Per), l.Kind, serviceOf(l), *cmp.Or(l.Limit, new(int64(unlimited))),
+		q := row{label(l.Unit, l.Per), l.Kind, serviceOf(l), *cmp.Or(l.Limit, new(int64(unlimited))),
 			query.Val(l.Used), l.Used != nil && useErr == nil}
 		if q.service != "IAM" || iamErr == nil {
 			t.Add(q.kind, q.cells()...)
@@ -87,6 +87,8 @@ func serviceOf(l admin.Limit) string {
 		return "IAM"
 	case strings.HasPrefix(l.Kind, "lambda-"):
 		return "Compute"
+	case strings.HasPrefix(l.Kind, "rds-"):
+		return "Databases"
 	case l.Kind == cloud.QuotaObjects, l.Kind == cloud.QuotaSnapshotGiB:
 		return "Storage"
 	}
@@ -97,12 +99,12 @@ var serviceNames = map[string]string{"ec2": "Compute", "ebs": "Storage", "s3": "
 	"elasticloadbalancing": "Network", "acm": "Network", "route53": "Network"}
 
 // label names a quota as the operator's command does, because AWS's names are long and use other units.
-func label(kind, unit, per string) string {
+func label(unit, per string) string {
 	text := unit
 	if per != "account" {
 		text += " per " + per
 	}
-	if kind != cloud.QuotaVCPUs && text[0] >= 'a' {
+	if !strings.HasPrefix(text, "vCPU") && text[0] >= 'a' {
 		text = string(text[0]-'a'+'A') + text[1:]
 	}
 	return text

@@ -56,7 +56,7 @@ func utilization(r *page.Request) (rows []row, _ error) {
 		}
 		limit, percent := *all[at].AppliedValue, *all[at].Utilization
 		scale := func(v float64) int64 { return int64(math.Round(v * float64(q.Scale()))) }
-		next := row{label: label(q.Kind, q.Unit, q.Per), kind: q.Kind, limit: scale(limit),
+		next := row{label: label(q.Unit, q.Per), kind: q.Kind, limit: scale(limit),
 			used: scale(percent / 100 * limit), counted: true}
 		if limit == quotas.Unlimited {
 			next.limit = unlimited

@@ -8,6 +8,7 @@ import (
 	"eucad/api/console/alarm"
 	"eucad/api/console/balancer"
 	"eucad/api/console/dashboard"
+	"eucad/api/console/database"
 	"eucad/api/console/dns"
 	"eucad/api/console/function"
 	"eucad/api/console/iam/entity"
@@ -71,6 +72,10 @@ func physical(r *page.Request, resourceType, physicalID *string) ui.Value {
 		return loggroup.Link(id)
 	case "Rbin::Rule":
 		return recyclebin.RuleLink(id)
+	case "RDS::DBCluster":
+		return database.Cluster.Link(id)
+	case "RDS::DBInstance":
+		return database.Instance.Link(id)
 	case "Route53::HealthCheck":
 		return ui.Link(id, dns.Checks.URL(id))
 	case "Route53::HostedZone":

@@ -40,6 +40,7 @@ var tenantMenus = []Menu{
 		{"Recycle Bin", "/recycle-bin", "docs/use/recycle-bin.md", "ec2:ListSnapshotsInRecycleBin"},
 		{"Backups", "/backups", "docs/use/console.md#restore-from-a-backup", "backup:ListRecoveryPointsByBackupVault"},
 		{"Buckets", "/buckets", "docs/use/s3.md", "s3:ListAllMyBuckets"},
+		{"Databases", "/databases", "docs/use/console.md#run-a-database", "rds:DescribeDBInstances"},
 		{"Parameters", "/parameters", "docs/use/secrets.md", "ssm:DescribeParameters"},
 		{"Secrets", "/secrets", "docs/use/secrets.md", "secretsmanager:ListSecrets"},
 		{"KMS keys", "/kms-keys", "docs/use/secrets.md", "kms:ListKeys"},

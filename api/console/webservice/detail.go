@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"eucad/api/console/balancer"
+	"eucad/api/console/database"
+	"eucad/api/console/lookup"
 	"eucad/api/console/owner"
 	"eucad/api/console/page"
 	"eucad/api/console/scaling"
@@ -53,7 +55,8 @@ func (p pages) detail(r *page.Request) (*ui.Page, error) {
 		out.Actions = append(out.Actions, returnActions(r, s, g, h)...)
 	}
 	out.Actions = append(out.Actions, remove.As(ui.Danger))
-	out.Body = append(append(out.Body, h.Notices()...), p.addresses(r, s), h.Rollout(), h.Instances(), parts(s))
+	out.Body = append(append(out.Body, h.Notices()...), p.addresses(r, s), h.Rollout(), h.Instances(),
+		database.Reachable(r, s.physical(lookup.ServiceGroup)), parts(s))
 	return out, nil
 }
 
@@ -100,7 +103,7 @@ func parts(s *service) ui.Section {
 		{"Load balancer", balancerID, balancer.Link}, {"Target group", "Targets", balancer.Link},
 		{"Auto Scaling group", groupID, scaling.Link}, {"Launch template", "Template", ui.Resource},
 		{"Security group for clients", "BalancerAccess", ui.Resource},
-		{"Security group of the instances", "ServerAccess", ui.Resource},
+		{"Security group of the instances", lookup.ServiceGroup, ui.Resource},
 	} {
 		if id := s.physical(part.id); id != "" {
 			d.Add(part.label, part.link(id))
