@@ -136,7 +136,7 @@ func (s *session) transferLog(ctx context.Context, g guest, changed <-chan struc
 		case o == nil:
 		case status.Phase == channel.NeedsLog:
 			err = s.sendLog(ctx, g, o)
-		case o.chain != "":
+		case o.chain != "" && status.Phase == channel.Serving:
 			more, err = s.archivePiece(ctx, g, o.chain)
 		}
 		if ctx.Err() != nil {

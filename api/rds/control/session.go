@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -16,6 +17,7 @@ import (
 	"eucad/api/serviceguest"
 	"eucad/store/base/backoff"
 	"eucad/store/base/clock"
+	"eucad/store/cloud"
 	"eucad/store/cloud/authority"
 )
 
@@ -108,6 +110,10 @@ func (s *session) watch(ctx context.Context, g guest, changed chan<- struct{}) e
 			return err
 		}
 		now := s.DB.Clock().Now()
+		if next.Phase != seen.Phase {
+			slog.Info("a database's server is in a new phase", "instance", s.boot.instance,
+				"phase", cloud.Clip(string(next.Phase)))
+		}
 		s.mu.Lock()
 		if s.status == nil {
 			s.guest, s.since, s.hangs = g, now, false
@@ -135,6 +141,7 @@ func (s *session) current() (*orders, *channel.Status) {
 // instruct sends the desired state whenever the guest has another.
 func (s *session) instruct(ctx context.Context, g guest, changed chan<- struct{}) error {
 	var sent channel.Desired
+	var chain string
 	for upkept := s.DB.Clock().Now(); s.wait(ctx, upkeepEvery-s.elapsed(upkept), s.ordered); {
 		if s.elapsed(upkept) >= upkeepEvery {
 			upkept = s.DB.Clock().Now()
@@ -146,6 +153,12 @@ func (s *session) instruct(ctx context.Context, g guest, changed chan<- struct{}
 		if o == nil {
 			continue
 		}
+		if chain != "" && o.chain != "" && chain != o.chain { // or the request for its next piece may wait for long
+			if err := g.flush(ctx); err != nil {
+				return err
+			}
+		}
+		chain = cmp.Or(o.chain, chain)
 		signal(changed)
 		d := o.desired
 		if err := s.certify(ctx, &d, o.names); err != nil {

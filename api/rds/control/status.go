@@ -2,6 +2,7 @@ package control
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -58,7 +59,7 @@ func (p *pass) findProblem(m *rds.Member) {
 		p.complain(m.ID, rds.StorageFull, "The volume is full.")
 	case status.Phase == channel.Failing && p.elapsed(p.seen[s.ID].phaseSince) > failingTime:
 		// The first text stands, or each attempt would add an event.
-		p.complain(m.ID, failed, "%s", cmp.Or(m.Problem, "The engine does not start: "+cloud.Clip(status.Problem)))
+		p.complain(m.ID, failed, "%s", cmp.Or(m.Problem, fmt.Sprintf("The engine does not start: %.500s", status.Problem)))
 	case status.Phase == channel.Failing:
 		p.again(busyEvery)
 	case status.Broken != "":
