@@ -41,7 +41,7 @@ func TestEveryPage(t *testing.T) {
 		"spot-requests-_", "reservations-_", "usage", "operator-nodes-_-drain", "operator-audit-_+time",
 		"users-_", "users-_-delete", "roles-_", "groups-_", "kms-keys-_", "kms-keys-_-grants-revoke+grant",
 		"hosted-zones-_-records-edit+name+set+type", "health-checks-_-edit", "functions-upload+name",
-		"databases-restore+name", "databases-clusters-detail+name",
+		"databases-restore+name", "databases-choose+client",
 		"secrets-policy+name", "operator-instances-_-migrate", "operator-instances-_-output",
 		"instances-_-role", "instances-_-rollback", "instances-launch+like", "buckets-_-empty",
 		"stacks-update+name", "stacks-execute+name", "stacks-drift+name", "web-services-release+name"} {

@@ -83,11 +83,7 @@ func clientNames(r *page.Request, vpc string, rules []ec2.SecurityGroupRule) map
 			names[source] = ui.Value{Text: "Anywhere", Note: source}
 		}
 	}
-	found, _ := lookup.Among(groups, func(ids []string) ([]ec2.SecurityGroup, error) {
-		out, err := r.Call[ec2.DescribeSecurityGroupsOutput](
-			&ec2.DescribeSecurityGroupsInput{Filters: lookup.Only("group-id", ids)})
-		return out.SecurityGroups, err
-	})
+	found, _ := lookup.Among(groups, func(ids []string) ([]ec2.SecurityGroup, error) { return securityGroups(r, ids) })
 	for _, g := range found {
 		v := ui.Named(*g.GroupId, *g.GroupName)
 		v.Note = "Everything in this security group"
@@ -112,6 +108,12 @@ func clientNames(r *page.Request, vpc string, rules []ec2.SecurityGroupRule) map
 	return names
 }
 
+func securityGroups(r *page.Request, ids []string, filters ...string) ([]ec2.SecurityGroup, error) {
+	out, err := r.Call[ec2.DescribeSecurityGroupsOutput](
+		&ec2.DescribeSecurityGroupsInput{Filters: lookup.Only("group-id", ids, filters...)})
+	return out.SecurityGroups, err
+}
+
 // serviceOf returns the stack of the web service whose instances have a group, or "".
 func serviceOf(g *ec2.SecurityGroup) string {
 	if !slices.ContainsFunc(g.Tags, func(t ec2.Tag) bool {
@@ -129,9 +131,12 @@ func Reachable(r *page.Request, group string) ui.Component {
 	}
 	t := ui.Table{Label: "Databases", Columns: []string{"Security group that admits the service", "Description"},
 		Empty: ui.Empty{Text: "The service is connected to no database."}}
-	out, err := r.Call[ec2.DescribeSecurityGroupsOutput](
-		&ec2.DescribeSecurityGroupsInput{Filters: lookup.Filters("ip-permission.group-id", group)})
-	for _, g := range out.SecurityGroups {
+	admitting, err := page.Items(r, page.Collection[ec2.SecurityGroup]{Name: "groups that admit " + group,
+		Table: "security_group", Key: func(g *ec2.SecurityGroup) (id, order string) { return *g.GroupId, "" },
+		List: func(ids []string) ([]ec2.SecurityGroup, error) {
+			return securityGroups(r, ids, "ip-permission.group-id", group)
+		}})
+	for _, g := range admitting {
 		t.Add("", ui.Named(*g.GroupId, *g.GroupName), ui.Text(query.Val(g.Description)))
 	}
 	s := ui.Section{Title: t.Label, Body: []ui.Component{t}, Actions: []ui.Action{ConnectAction(r, group)}}
@@ -201,7 +206,10 @@ func connect(r *page.Request) (page.Outcome, error) {
 	rule := ec2.IpPermission{IpProtocol: new("tcp"), FromPort: &d.port, ToPort: &d.port}
 	if strings.HasPrefix(client, "sg-") {
 		rule.UserIdGroupPairs = []ec2.UserIdGroupPair{{GroupId: &client}}
-	} else if rule.IpRanges, err = addressOf(r, client, d.vpc()); err != nil {
+	} else {
+		rule.IpRanges, err = addressOf(r, client, d.vpc())
+	}
+	if err != nil {
 		return page.Outcome{}, page.InField(clientInput, err)
 	}
 	err = r.Exec(&ec2.AuthorizeSecurityGroupIngressInput{GroupId: &group, IpPermissions: []ec2.IpPermission{rule}})

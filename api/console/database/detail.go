@@ -90,7 +90,7 @@ func pending(i *wire.DBInstance) (items []ui.Value) {
 
 func (d *database) endpoint(r *page.Request) ui.Section {
 	var details ui.Details
-	details.Add("Endpoint", ui.Mono(d.host))
+	details.Add("Host name", ui.Mono(d.host))
 	if d.readerHost != "" {
 		details.Add("Reader endpoint", ui.Mono(d.readerHost))
 	}

@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"slices"
 
 	"eucad/api/console/lookup"
@@ -52,9 +53,8 @@ func classField(r *page.Request, engine, version, value string) ui.Field {
 			all = slices.DeleteFunc(slices.Compact(all), func(class string) bool { return class == "db.serverless" })
 			return ui.Options(all...), err
 		})
-	if lookup.Preset(&f, value); f.Help == "" {
-		f.Help = "It has the vCPUs and the memory of the instance type with the same name."
-	}
+	lookup.Preset(&f, value)
+	f.Help = cmp.Or(f.Help, "It has the vCPUs and the memory of the instance type with the same name.")
 	return f
 }
 

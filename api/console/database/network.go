@@ -71,13 +71,12 @@ func prepareNetwork(r *page.Request) (n network, err error) {
 	if vpc == "" {
 		return n, page.Invalid("VpcId", "Choose a VPC.")
 	}
-	if n.subnets = r.Optional(subnetsInput); n.subnets == nil {
-		if n.subnets, err = createSubnets(r, vpc); err != nil {
-			return n, page.InField(subnetsInput, err)
-		}
+	n = network{r.Optional(subnetsInput), lookup.PostedGroups(r)}
+	if n.subnets == nil {
+		n.subnets, err = createSubnets(r, vpc)
 	}
-	if n.groups = lookup.PostedGroups(r); n.groups != nil {
-		return n, nil
+	if err != nil || n.groups != nil {
+		return n, page.InField(subnetsInput, err)
 	}
 	// An earlier database of this name may have left its group, whose clients must not get access to this one.
 	out, err := r.Call[ec2.CreateSecurityGroupOutput](&ec2.CreateSecurityGroupInput{VpcId: &vpc,

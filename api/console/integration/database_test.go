@@ -96,6 +96,12 @@ func TestCreateConnectAndRestoreADatabase(t *testing.T) {
 		settle(b, form).Has("shop-restored available", "site Web service", "Multi-AZ Yes")
 		describeDatabase(s, "shop-restored", group, shop.Field("DBSubnetGroupName"), "db.t3.small")
 
+		s.Root.Query("rds:CreateDBInstanceReadReplica", "SourceDBInstanceIdentifier", "shop-restored",
+			"DBInstanceIdentifier", "reader").OK()
+		settle(b, b.Get("/databases")).Has("reader available Read replica of shop-restored").Click("reader").
+			Click("Edit").Fill("Class", "db.t3.medium").Press("Save").Has("Class db.t3.medium").
+			Click("Delete").Press("Delete").Has("Deleting reader")
+
 		unprotect(b.Get(home)).Click("Delete").Press("Delete").Has("final snapshot is shop-final-")
 		time.Sleep(settleTime)
 		b.Get(home).Is(http.StatusNotFound)

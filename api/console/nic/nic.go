@@ -46,6 +46,8 @@ func (names Names) Owner(n *wire.NetworkInterface) ui.Value {
 	case !query.Val(n.RequesterManaged):
 	case strings.HasPrefix(v.Text, "ELB "):
 		v.URL = "/load-balancers"
+	case v.Text == "RDSNetworkInterface":
+		v.URL = "/databases"
 	default: // that of a NAT gateway or an endpoint
 		v.URL = ui.Resource(query.Val(n.VpcId)).URL
 	}
