@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"eucad/store"
+	"eucad/store/base/arn"
 	"eucad/store/module/outbox"
 )
 
@@ -60,8 +61,8 @@ var sourceTypes = map[string]struct{ rds, bus, title string }{
 }
 
 func (e *Event) resource() (resourceType, name string) {
-	parts := strings.SplitN(e.ARN, ":", 7)
-	return parts[len(parts)-2], parts[len(parts)-1]
+	resourceType, name, _ = strings.Cut(arn.Parse(e.ARN).Resource, ":")
+	return resourceType, name
 }
 
 // Source returns the identifier of the event's resource.
