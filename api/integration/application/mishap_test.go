@@ -30,6 +30,7 @@ type mishapRun struct {
 	volumes map[string]bool
 	texts   map[string]time.Duration
 	mishapFunction
+	firstVolume string // of the database
 
 	backup       string
 	savedVolumes map[string]bool
@@ -37,8 +38,8 @@ type mishapRun struct {
 }
 
 // TestMishaps lets outages, clock jumps, restores, suspensions and full databases strike groups, alarms, stacks,
-// queues, logs and functions in a random order. Data that no client asked to delete, and whose retention has not run
-// out, must stay readable or restorable. EUCAD_SEED sets the first seed.
+// queues, logs, functions and an RDS database in a random order. Data that no client asked to delete, and whose
+// retention has not run out, must stay readable or restorable. EUCAD_SEED sets the first seed.
 func TestMishaps(t *testing.T) {
 	t.Parallel()
 	first, _ := strconv.ParseUint(os.Getenv("EUCAD_SEED"), 10, 64)
@@ -111,6 +112,7 @@ func (r *mishapRun) run(rounds int) {
 	r.queue = r.addQueueWithRetention(mishapRetention)
 	r.addLog()
 	r.addFunction()
+	r.addDatabase()
 	r.check()
 	r.scale(2)
 	r.work()
@@ -200,6 +202,7 @@ func (r *mishapRun) check() {
 		}
 	}
 	r.checkCode()
+	r.checkDatabase(false)
 	found = r.readLog().Body
 	for batch := "<Body>"; strings.Contains(batch, "<Body>"); found += batch {
 		batch = r.do("sqs:ReceiveMessage MaxNumberOfMessages=10 VisibilityTimeout=5 WaitTimeSeconds=1" + r.queue).OK().Body
@@ -231,6 +234,7 @@ func (r *mishapRun) checkRecovery() {
 		}
 	}
 	r.checkCalls()
+	r.checkDatabase(true)
 	r.t.Logf("%d volumes were watched, and %d restored from the bin", len(r.volumes), len(binned))
 	if problems, err := schema.Check(r.t.Context(), r.StoreFile()); err != nil || len(problems) > 0 {
 		r.t.Errorf("eucad check: %v, %v", problems, err)
