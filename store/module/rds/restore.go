@@ -96,7 +96,8 @@ func (l later) follow(ctx context.Context, d, n *Database) error {
 		return nil
 	}
 	d.Running = n.Running
-	l.Notef("%s has run %s since, and never starts on an older pack %s: check eucad pack list.", d.ARN(), n.Running, d.Pack)
+	l.Notef("%s has run %s since, and never starts on an older pack %s: check eucad pack list.", d.ARN(), n.Running,
+		d.Pack)
 	return l.keepPacks(ctx, d)
 }
 

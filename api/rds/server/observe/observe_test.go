@@ -95,7 +95,8 @@ func TestFloodIsTrimmed(t *testing.T) {
 func TestOnlyPlainFilesAreOpened(t *testing.T) {
 	t.Parallel()
 	pipe := func(_, path string) error { return syscall.Mkfifo(path, 0o600) }
-	for kind, create := range map[string]func(string, string) error{"symlink": os.Symlink, "link": os.Link, "pipe": pipe} {
+	kinds := map[string]func(string, string) error{"symlink": os.Symlink, "link": os.Link, "pipe": pipe}
+	for kind, create := range kinds {
 		h, path := newHost(t)
 		key := filepath.Join(h.Dir, "key")
 		check(t, os.WriteFile(key, []byte("secret\n"), 0o600))
