@@ -110,7 +110,8 @@ var actions = service.Table[*server]{
 func New(o Options) service.Service {
 	return service.Service{Model: wire.Model, Title: "RDS", Actions: service.Bind(&server{o}, actions),
 		Taggables: taggables(o.Deps), Work: listWork, Permissions: permissions(), Loops: []service.Loop{o.Monitor.Loop()},
-		Codes: service.Codes{Invalid: invalidValue, Unsupported: invalidCombination, Throttled: "Throttling"}}
+		Options: map[string]service.Options{"ModifyEventSubscription": {KeepEmpty: []string{"EventCategories"}}},
+		Codes:   service.Codes{Invalid: invalidValue, Unsupported: invalidCombination, Throttled: "Throttling"}}
 }
 
 const (
