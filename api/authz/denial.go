@@ -43,7 +43,8 @@ func (c *Caller) DeniedCode() string {
 		return cloud.Unauthorized
 	case "sns":
 		return cloud.AccessDeniedSNS
-	case "autoscaling", "cloudformation", "elasticloadbalancing", "iam", "monitoring", "route53", "s3", "sqs", "sts":
+	case "autoscaling", "cloudformation", "elasticloadbalancing", "iam", "monitoring", "rds", "route53", "s3", "sqs",
+		"sts":
 		return cloud.AccessDenied
 	}
 	return cloud.AccessDeniedJSON

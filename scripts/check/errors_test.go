@@ -107,6 +107,8 @@ var computed = map[string]string{
 
 	"api/cloudformation/types/ec2/ec2.go": "EC2, whose faults it passes on",
 
+	"api/rds/resource.go": "api/integration/rds",
+
 	"api/lambda/event_result.go": "EventBridge, whose faults it passes on",
 	"api/lambda/poll_receive.go": "SQS, whose faults it passes on",
 	"api/lambda/run.go":          "TestInvoke and TestBursts",

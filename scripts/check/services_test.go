@@ -110,6 +110,13 @@ var borrowed = map[string][]string{
 	"store/module/sqs": {"kms.Check", "kms.Context"},
 	"secretsmanager":   {"kms.Verify", "kms.Check", "kms.ErrDeleted", "kms.ParseCiphertext", "kms.KeyID"},
 
+	// An owned secret is rotated without a caller, as with AWS's grant.
+	"api/secretsmanager": {"kms.FindKey", "kms.CheckEnabled", "kms.Encrypt"},
+
+	// AWS's service-linked role looks networks up, so the caller needs no permission in EC2.
+	"api/rds": {"ec2.DefaultVpc", "ec2.EnsureGuestCA", "ec2.GroupByName", "ec2.Groups", "ec2.GuestCA", "ec2.Subnets",
+		"ec2.SubnetsOfVpc"},
+
 	"ebs":     {"ec2"},           // reads and writes EC2's snapshots
 	"diskkey": {"ec2"},           // chooses the keys of EC2's disks
 	"dlm":     {"ec2", "outbox"}, // a run commits together with its snapshots

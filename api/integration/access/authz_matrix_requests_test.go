@@ -102,6 +102,7 @@ func newFixture(t *testing.T, change func(*sim.Options)) *fixture {
 	f.addFunction()
 	f.addAssociation()
 	f.addStack()
+	f.addDatabases()
 	return f
 }
 
@@ -152,6 +153,8 @@ func (f *fixture) requests(s service.Service) (all []request) {
 		f = f.forSSM()
 	case "cloudwatch":
 		f = f.forCloudWatch()
+	case "rds":
+		f = f.forRDS()
 	case "lambda":
 		return f.lambdaRequests(s)
 	case "rbin":

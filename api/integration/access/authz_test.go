@@ -132,6 +132,7 @@ func (f *fixture) settled() uint64 {
 		changed := db.Changed()
 		if f.Root.Query("ec2:DescribeInstances").OK().Field("name") == "running" &&
 			f.Root.Query("elbv2:DescribeLoadBalancers").OK().Field("Code") == "active" &&
+			f.Root.Query("rds:DescribeDBInstances").OK().Field("DBInstanceStatus") == "available" &&
 			!strings.Contains(f.Root.Query("ec2:DescribeVolumes").OK().Body, "ing</status>") {
 			return db.Rev()
 		}

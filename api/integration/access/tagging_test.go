@@ -99,7 +99,7 @@ func TestTaggingEveryType(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, func(*sim.Options) {})
-		all := f.taggableARNs()
+		all := append(f.rdsARNs(), f.taggableARNs()...)
 		tagger := f.Root.AddUser("tagger", servicetest.Policy(`"Effect": "Allow", "Action": "tag:*", "Resource": "*"`))
 		each := func(do func(resource string)) {
 			time.Sleep(10 * time.Second) // for the stack's update

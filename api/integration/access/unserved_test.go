@@ -79,7 +79,7 @@ func TestRefusalsNameAnAlternative(t *testing.T) {
 	const unknown, unsupported = "UnknownOperationException", "UnsupportedOperation"
 	root.REST("elasticfilesystem", http.MethodGet, "/2015-02-01/file-systems", "").Fails(unknown, "NFS")
 	root.REST("ecs", http.MethodPost, "/", "{}", "X-Amz-Target", "ECS.ListClusters").Fails(unknown, "kubernetes.md")
-	root.REST("rds", http.MethodPost, "/", "Action=CreateDBInstance").Fails("InvalidAction", "Run the database")
+	root.REST("elasticache", http.MethodPost, "/", "Action=CreateCacheCluster").Fails("InvalidAction", "Run the database")
 	root.Query("ec2:CreateVpnGateway").Fails(unsupported, "local gateway")
 	root.Query("ec2:CreateTransitGateway").Fails(unsupported, "peering")
 	root.Query("ec2:CreateRoute", "RouteTableId", root.Query("ec2:DescribeRouteTables").Field("routeTableId"),

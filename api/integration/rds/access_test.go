@@ -2,6 +2,8 @@ package rds
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
 	"io/fs"
 	"os"
@@ -14,6 +16,7 @@ import (
 	"eucad/api/service/servicetest"
 	"eucad/store"
 	"eucad/store/module/rds"
+	sm "eucad/store/module/secretsmanager"
 )
 
 const allowRDS = `"Effect": "Allow", "Action": "rds:*", "Resource": "*"`
@@ -114,7 +117,15 @@ func TestManagedPassword(t *testing.T) {
 		s.awaitInstance("db", "stopped")
 		secret("RotateSecret", token+`, "RotationRules": {"ScheduleExpression": "rate(4 hours)"}`).OK()
 		expectNew()
-		time.Sleep(4 * time.Hour)
+		s.Must(s.Write(t.Context(), func(ctx context.Context, tx store.Tx) error { // four idle hours cost too much
+			stored, _, err := sm.Find(ctx, tx, created.Field("SecretArn"))
+			if wait := stored.Rotation.Next.Sub(tx.Now()); wait <= 0 || wait > 4*time.Hour {
+				t.Errorf("the next rotation is in %v", wait)
+			}
+			stored.Rotation.Next = tx.Now().Add(time.Second)
+			return cmp.Or(err, stored.Save(ctx, tx))
+		}))
+		time.Sleep(2 * time.Second)
 		expectNew()
 		s.Root.JSON("kms:DisableKey", `{"KeyId": "`+key+`"}`).OK()
 		s.awaitInstance("db", "stopped", "SecretStatus=impaired")

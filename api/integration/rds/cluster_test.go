@@ -30,7 +30,7 @@ func TestLifeOfACluster(t *testing.T) {
 		s.ok(createCluster+version+" StorageEncrypted=true DatabaseName=shop"+scaling+"0.5"+tagged, "Status=creating")
 		s.awaitCluster("c", "available", version, "Port=3306 EngineMode=provisioned MinCapacity=0.5 Key=team",
 			"DBClusterParameterGroup=default.aurora-mysql8.0 AvailabilityZone=test-1b DatabaseName=shop")
-		s.call(addMember+"a"+login).Fails(conflicting, "password")
+		s.call(addMember+"a"+login).Fails(conflicting, "master user")
 		s.call(addMember+"a BackupRetentionPeriod=3").Fails(conflicting, "for the DB cluster")
 		s.call(addMember + "a Engine=aurora-postgresql").Fails(conflicting)
 		s.ok(addMember+"a PromotionTier=0", version, "StorageType=aurora StorageEncrypted=true PromotionTier=0")

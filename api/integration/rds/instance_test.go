@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"eucad/store"
-	"eucad/store/cloud"
 	"eucad/store/module/rds"
 )
 
@@ -17,8 +16,8 @@ const (
 
 func TestLifeOfAnInstance(t *testing.T) {
 	inSite(t, func(s *site) {
-		window := strings.ToLower(time.Now().Add(20*time.Minute).UTC().Format("Mon:15:04-") +
-			time.Now().Add(50*time.Minute).UTC().Format("Mon:15:04"))
+		window := strings.ToLower(time.Now().Add(3*time.Minute).UTC().Format("Mon:15:04-") +
+			time.Now().Add(40*time.Minute).UTC().Format("Mon:15:04"))
 		created := s.ok(create+" DBInstanceIdentifier=DB DBName=shop EngineVersion=16.3 PreferredMaintenanceWindow="+
 			window+tagged, "DBInstanceStatus=creating DBInstanceIdentifier=db Key=team")
 		id := created.Field("DbiResourceId")
@@ -34,7 +33,7 @@ func TestLifeOfAnInstance(t *testing.T) {
 
 		s.ok(modify+" DBInstanceClass=db.t3.small AllocatedStorage=30 BackupRetentionPeriod=7 DeletionProtection=true",
 			"DBInstanceStatus=available DBInstanceClass=db.t4g.micro DBInstanceClass=db.t3.small BackupRetentionPeriod=7")
-		time.Sleep(21 * time.Minute)
+		time.Sleep(3 * time.Minute)
 		s.awaitInstance("db", "available", "DBInstanceClass=db.t3.small AllocatedStorage=30")
 		if d := s.database("db"); d.Servers[0].Class.MemoryMiB != 2048 || d.Servers[0].SizeGiB != 30 {
 			t.Errorf("after the window, its server is %+v", d.Servers[0])
@@ -128,7 +127,7 @@ func TestRefusedInstances(t *testing.T) {
 		s.list("DescribeDBInstances", "DBInstanceIdentifier")
 		s.call("CreateDBProxy").Fails("UnsupportedOperation", "PgBouncer")
 
-		s.limit(cloud.Limits{rds.QuotaInstances: 2, rds.QuotaVCPUs: 5, rds.QuotaStorage: 70, rds.QuotaSnapshots: 0})
+		s.limit(map[string]int64{rds.QuotaInstances: 2, rds.QuotaVCPUs: 5, rds.QuotaStorage: 70, rds.QuotaSnapshots: 0})
 		s.ok(create + db + " BackupRetentionPeriod=0")
 		s.call(modify + " AllocatedStorage=71").Fails("StorageQuotaExceeded") // though it would only be pending
 		s.call(create+" DBInstanceIdentifier=two MultiAZ=true").Fails("InstanceQuotaExceeded", rds.QuotaVCPUs)

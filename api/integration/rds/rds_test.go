@@ -154,10 +154,10 @@ func (s *site) database(name string) (d rds.Database) {
 	return d
 }
 
-func (s *site) limit(limits cloud.Limits) {
+func (s *site) limit(limits map[string]int64) {
 	s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
 		a, _, err := store.Accounts.Find(ctx, tx, s.Root.Account)
-		a.Limits = limits
+		a.Limits = cloud.Limits{Set: limits}
 		return cmp.Or(err, store.Accounts.Put(ctx, tx, a))
 	}))
 }

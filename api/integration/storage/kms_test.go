@@ -228,8 +228,8 @@ func TestAliases(t *testing.T) {
 	kmsCall(s.Root, "ListAliases", with{"KeyId": first}).OK(`"Aliases":[]`)
 
 	kmsCall(s.Root, "DescribeKey", with{"KeyId": "alias/aws/s3"}).OK()
-	want := []string{"alias/app", "alias/aws/ebs", "alias/aws/s3", "alias/aws/secretsmanager", "alias/aws/sns",
-		"alias/aws/sqs", "alias/aws/ssm"}
+	want := []string{"alias/app", "alias/aws/ebs", "alias/aws/rds", "alias/aws/s3", "alias/aws/secretsmanager",
+		"alias/aws/sns", "alias/aws/sqs", "alias/aws/ssm"}
 	if got := s.list("ListAliases", "AliasName", nil); !slices.Equal(got, want) {
 		t.Errorf("aliases = %v, want %v", got, want)
 	}

@@ -61,9 +61,9 @@ func TestEndpointsOfUnservedServices(t *testing.T) {
 		w.Write(answer)
 	})
 	for name, call := range map[string]func(){ // unsigned, JSON and Query
-		"ecr.dkr": func() { (&servicetest.Client{Site: s}).REST("ecr", "GET", "/v2/", "") },
-		"ecr":     func() { s.Root.REST("ecr", "POST", "/", "{}", "X-Amz-Target", "Registry.ListImages") },
-		"rds":     func() { s.Root.REST("rds", "GET", "/?Action=DescribeEvents&Version=2014-10-31", "") },
+		"ecr.dkr":  func() { (&servicetest.Client{Site: s}).REST("ecr", "GET", "/v2/", "") },
+		"ecr":      func() { s.Root.REST("ecr", "POST", "/", "{}", "X-Amz-Target", "Registry.ListImages") },
+		"redshift": func() { s.Root.REST("redshift", "GET", "/?Action=DescribeEvents&Version=2012-12-01", "") },
 	} {
 		if call(); !strings.Contains(string(answer), "does not serve "+name) {
 			t.Errorf("%s: %s", name, answer)
