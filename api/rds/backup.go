@@ -54,10 +54,12 @@ func (s *server) openBackup(
 		return nil, conflicting("Specify the database by its identifier, by its resource ID, or by the ARN of its backups.")
 	case d.AccountID != service.Account(ctx) || backupType(&d) != resourceType:
 		return nil, r.notFound()
-	case d.Deleted.IsZero(): // otherwise the resource ID would be a way around the policies on the database
-		if r, err = s.referToARN(ctx, d.ARN()); err == nil {
-			_, _, err = s.openRow(ctx, rx, r, keys)
-		}
+	case !d.Deleted.IsZero():
+		return &d, nil
+	}
+	// Otherwise the resource ID would be a way around the policies on the database.
+	if r, err = s.referToARN(ctx, d.ARN()); err == nil {
+		_, _, err = s.openRow(ctx, rx, r, keys)
 	}
 	return &d, err
 }

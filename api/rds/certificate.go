@@ -18,7 +18,8 @@ import (
 var certificateNames = []string{"rds-ca-rsa2048-g1", "rds-ca-rsa4096-g1", "rds-ca-ecc384-g1"}
 
 func certificateNotFound(name string) error {
-	return cloud.Faultf("CertificateNotFound", "Certificate not found: %s. Use %s.", cloud.Clip(name), certificateNames[0])
+	return cloud.Faultf("CertificateNotFound", "Certificate not found: %s. Use %s.", cloud.Clip(name),
+		certificateNames[0])
 }
 
 func (s *server) describeCertificates(

@@ -76,8 +76,8 @@ func (s *server) describeCluster(ctx context.Context, rx store.Rx, d *rds.Databa
 		EngineLifecycleSupport: extras.support,
 
 		IAMDatabaseAuthenticationEnabled: new(false), HttpEndpointEnabled: new(false), CrossAccountClone: new(false),
-		ClusterScalabilityType: new("standard"), ReadReplicaIdentifiers: []string{}, AssociatedRoles: []wire.DBClusterRole{},
-		DomainMemberships: []wire.DomainMembership{},
+		ClusterScalabilityType: new("standard"), ReadReplicaIdentifiers: []string{},
+		AssociatedRoles: []wire.DBClusterRole{}, DomainMemberships: []wire.DomainMembership{},
 	}
 	out.DBClusterMembers = service.Convert(d.Members, func(m *rds.Member) wire.DBClusterMember {
 		*out.MultiAZ = *out.MultiAZ || zoneOf(d, m) != "" && zoneOf(d, m) != zoneOf(d, d.Writer())
@@ -92,8 +92,9 @@ func (s *server) describeCluster(ctx context.Context, rx store.Rx, d *rds.Databa
 		out.PendingModifiedValues = &wire.ClusterPendingModifiedValues{EngineVersion: version}
 	}
 	if c.MaxACU > 0 {
+		pause := recordedNumber(&c.Settings, "SecondsUntilAutoPause")
 		out.ServerlessV2ScalingConfiguration = &wire.ServerlessV2ScalingConfigurationInfo{MinCapacity: &c.MinACU,
-			MaxCapacity: &c.MaxACU, SecondsUntilAutoPause: service.Optional(recordedNumber(&c.Settings, "SecondsUntilAutoPause"))}
+			MaxCapacity: &c.MaxACU, SecondsUntilAutoPause: service.Optional(pause)}
 	}
 	return out, cmp.Or(nameErr, secretErr, timeErr, zoneErr)
 }

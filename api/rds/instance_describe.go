@@ -93,7 +93,8 @@ func (s *server) describeInstance(
 		OptionGroupMemberships: []wire.OptionGroupMembership{
 			{OptionGroupName: recordedText(recorded, recordedOptionGroup, f.defaultOptionGroup()), Status: new("in-sync")}},
 
-		Endpoint:       &wire.Endpoint{Address: new(d.Hostname(m)), Port: new(int64(m.Port)), HostedZoneId: new(hostedZone)},
+		Endpoint: &wire.Endpoint{Address: new(d.Hostname(m)), Port: new(int64(m.Port)),
+			HostedZoneId: new(hostedZone)},
 		DbInstancePort: new(int64(0)), NetworkType: new("IPV4"), PubliclyAccessible: &m.Public,
 		AvailabilityZone: service.Optional(zoneOf(d, m)), MultiAZ: &m.MultiAZ, VpcSecurityGroups: describeGroups(m.Groups),
 		CACertificateIdentifier: recordedText(recorded, recordedCA, certificateNames[0]),

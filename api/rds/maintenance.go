@@ -81,7 +81,9 @@ func (s *server) describeMaintenance(
 	all.Keep(func(d *rds.Database) bool {
 		return isOutdated(d) && cmp.Or(named, d).ID == d.ID &&
 			(f["db-cluster-id"] == nil || d.Cluster != nil && f.match("db-cluster-id", d.Cluster.Name, d.ARN())) &&
-			slices.ContainsFunc(d.Members, func(m rds.Member) bool { return f.match("db-instance-id", m.Name, d.MemberARN(&m)) })
+			slices.ContainsFunc(d.Members, func(m rds.Member) bool {
+				return f.match("db-instance-id", m.Name, d.MemberARN(&m))
+			})
 	})
 	page, err := service.PageFrom(ctx, rx, all)
 	return &wire.DescribePendingMaintenanceActionsOutput{PendingMaintenanceActions: service.Convert(page,

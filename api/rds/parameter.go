@@ -82,7 +82,8 @@ func (s *server) changeParameters(
 		if err != nil {
 			return nil, err
 		}
-		set[d.Name], changed = rds.Parameter{Value: query.Val(p.ParameterValue), ApplyMethod: method}, append(changed, d.Name)
+		changed = append(changed, d.Name)
+		set[d.Name] = rds.Parameter{Value: query.Val(p.ParameterValue), ApplyMethod: method}
 		if reset {
 			delete(set, d.Name)
 		}

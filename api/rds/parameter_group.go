@@ -23,7 +23,8 @@ func (s *server) defaultGroup(ctx context.Context, r ref) any {
 			g.Description = "Default option group for " + f.engine + " " + f.major
 			return &rds.OptionGroup{Group: g, Engine: f.engine, MajorVersion: f.major}
 		case r.name != f.defaultParameterGroup():
-		case r.resourceType == rds.TypeParameterGroup, r.resourceType == rds.TypeClusterParameterGroup && isAurora(f.engine):
+		case r.resourceType == rds.TypeParameterGroup,
+			r.resourceType == rds.TypeClusterParameterGroup && isAurora(f.engine):
 			g.Description = "Default parameter group for " + f.name()
 			return &rds.ParameterGroup{Group: g, Family: f.name()}
 		}
@@ -109,7 +110,9 @@ func (s *server) createGroup(
 }
 
 // openOwnGroup returns a parameter group that can be changed.
-func (s *server) openOwnGroup(ctx context.Context, rx store.Rx, resourceType, name string) (*rds.ParameterGroup, error) {
+func (s *server) openOwnGroup(
+	ctx context.Context, rx store.Rx, resourceType, name string,
+) (*rds.ParameterGroup, error) {
 	g, err := open[rds.ParameterGroup](ctx, s, rx, resourceType, name)
 	if err == nil && isDefault(g.Name) {
 		err = cloud.Faultf(parameterGroupState, "Default parameter groups cannot be changed. Create a group of your own.")

@@ -67,7 +67,7 @@ func checkPassword(engine, password string) error {
 		return invalid(prefix + " because it is shorter than 8 characters.")
 	case len(password) > limit:
 		return invalid(prefix+" because it is longer than %d characters.", limit)
-	case strings.ContainsFunc(password, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`/"@`, r) }):
+	case !protocol.Matches(`[!-~]+`, password) || strings.ContainsAny(password, `/"@`):
 		return invalid(prefix + `. Only printable ASCII characters besides '/', '@', '"', ' ' may be used.`)
 	}
 	return nil

@@ -90,7 +90,8 @@ func canStart(status rds.Status) bool {
 	return status == rds.Stopped || isSettled(status) && status != rds.Available
 }
 
-var errClusterPower = clusterState("A cluster's instances stop and start with it. Use StopDBCluster and StartDBCluster.")
+var errClusterPower = clusterState("A cluster's instances stop and start with it. Use StopDBCluster and " +
+	"StartDBCluster.")
 
 func (s *server) stopInstance(
 	ctx context.Context, tx store.Tx, in *wire.StopDBInstanceInput,

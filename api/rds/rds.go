@@ -1,5 +1,5 @@
-// Package rds serves the actions of Amazon RDS, for PostgreSQL and MySQL. They store what is wanted, and package control
-// carries it out. Their tests are in api/integration/rds.
+// Package rds serves the actions of Amazon RDS, for PostgreSQL and MySQL. They store what is wanted, and package
+// control carries it out. Their tests are in api/integration/rds.
 //
 // https://docs.aws.amazon.com/AmazonRDS/latest/APIReference/
 package rds

@@ -26,14 +26,14 @@ var resourceTypes = map[string]struct{ label, notFound, exists, quota string }{
 	rds.TypeInstance: {"DBInstance", "DBInstanceNotFound", "DBInstanceAlreadyExists", rds.QuotaInstances},
 	rds.TypeCluster:  {"DBCluster", "DBClusterNotFoundFault", "DBClusterAlreadyExistsFault", rds.QuotaClusters},
 	rds.TypeSnapshot: {"DBSnapshot", "DBSnapshotNotFound", "DBSnapshotAlreadyExists", rds.QuotaSnapshots},
-	rds.TypeClusterSnapshot: {"DBClusterSnapshot", "DBClusterSnapshotNotFoundFault", "DBClusterSnapshotAlreadyExistsFault",
-		rds.QuotaSnapshots},
+	rds.TypeClusterSnapshot: {"DBClusterSnapshot", "DBClusterSnapshotNotFoundFault",
+		"DBClusterSnapshotAlreadyExistsFault", rds.QuotaSnapshots},
 	rds.TypeSubnetGroup: {"DBSubnetGroup", "DBSubnetGroupNotFoundFault", "DBSubnetGroupAlreadyExists",
 		rds.QuotaSubnetGroups},
 	rds.TypeParameterGroup: {"DBParameterGroup", "DBParameterGroupNotFound", "DBParameterGroupAlreadyExists",
 		rds.QuotaParameterGroups},
-	rds.TypeClusterParameterGroup: {"DBClusterParameterGroup", "DBParameterGroupNotFound", "DBParameterGroupAlreadyExists",
-		rds.QuotaParameterGroups},
+	rds.TypeClusterParameterGroup: {"DBClusterParameterGroup", "DBParameterGroupNotFound",
+		"DBParameterGroupAlreadyExists", rds.QuotaParameterGroups},
 	rds.TypeOptionGroup: {"OptionGroup", "OptionGroupNotFoundFault", "OptionGroupAlreadyExistsFault",
 		rds.QuotaOptionGroups},
 	rds.TypeSubscription: {"Subscription", "SubscriptionNotFound", "SubscriptionAlreadyExist", rds.QuotaSubscriptions},
@@ -138,7 +138,7 @@ func choose[T any](
 		return all, authorize(ctx, s.refer(ctx, resourceType, "*").arn)
 	}
 	r := s.refer(ctx, resourceType, *name)
-	all.KeyRange(r.arn, r.arn+" ") // no name has a character that sorts before the space
+	all.Is(store.ByID, r.arn)
 	_, _, err = s.openRow(ctx, rx, r)
 	return all, err
 }
@@ -152,7 +152,8 @@ func (r ref) checkName() error {
 	case rds.TypeInstance, rds.TypeCluster:
 		limit = 63
 	case rds.TypeSubnetGroup:
-		pattern, rule = `[a-z0-9][a-z0-9._ -]*`, "contain only ASCII letters, digits, periods, underscores, spaces and hyphens"
+		pattern = `[a-z0-9][a-z0-9._ -]*`
+		rule = "contain only ASCII letters, digits, periods, underscores, spaces and hyphens"
 	case rds.TypeParameterGroup, rds.TypeClusterParameterGroup:
 		pattern = `[a-z](-?[a-z0-9.])*`
 	}

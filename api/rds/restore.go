@@ -23,7 +23,9 @@ type restore struct {
 	original *rds.Database // the zero value if it is gone
 }
 
-func (s *server) fromSnapshot(ctx context.Context, rx store.Rx, resourceType, name string, r *request) (restore, error) {
+func (s *server) fromSnapshot(
+	ctx context.Context, rx store.Rx, resourceType, name string, r *request,
+) (restore, error) {
 	snapshot, err := open[rds.Snapshot](ctx, s, rx, resourceType, name, r.keys())
 	if err != nil {
 		return restore{}, err
@@ -125,7 +127,8 @@ func (s *server) openInstanceSource(
 ) (*rds.Database, error) {
 	name, keys := query.Val(in.SourceDBInstanceIdentifier), requestOf(in).keys()
 	if name == "" {
-		return s.openBackup(ctx, rx, typeBackup, cmp.Or(in.SourceDbiResourceId, in.SourceDBInstanceAutomatedBackupsArn), keys)
+		id := cmp.Or(in.SourceDbiResourceId, in.SourceDBInstanceAutomatedBackupsArn)
+		return s.openBackup(ctx, rx, typeBackup, id, keys)
 	}
 	d, _, err := s.openInstance(ctx, rx, name, keys)
 	if err == nil && d.Cluster != nil {

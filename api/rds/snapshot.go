@@ -116,7 +116,8 @@ func (s *server) duplicate(
 	}
 	target := s.refer(ctx, resourceType, to)
 	own, err := s.admit(ctx, tx.Rx, target, list)
-	if err := cmp.Or(err, checkUsable(snapshot), s.useKey(ctx, tx.Rx, key, &snapshot.Data, snapshot.Database)); err != nil {
+	err = cmp.Or(err, checkUsable(snapshot), s.useKey(ctx, tx.Rx, key, &snapshot.Data, snapshot.Database))
+	if err != nil {
 		return nil, err
 	}
 	if own == nil && query.Val(copyTags) {

@@ -114,7 +114,9 @@ func (s *server) describeClusterSnapshots(
 }
 
 // openUnshared returns the name of a snapshot. It refuses accounts to share that with.
-func (s *server) openUnshared(ctx context.Context, rx store.Rx, resourceType, name string, add []string) (*string, error) {
+func (s *server) openUnshared(
+	ctx context.Context, rx store.Rx, resourceType, name string, add []string,
+) (*string, error) {
 	snapshot, err := open[rds.Snapshot](ctx, s, rx, resourceType, name)
 	switch {
 	case err != nil:
@@ -154,7 +156,8 @@ func (s *server) describeClusterSnapshotAttributes(
 	ctx context.Context, rx store.Rx, in *wire.DescribeDBClusterSnapshotAttributesInput,
 ) (*wire.DescribeDBClusterSnapshotAttributesOutput, error) {
 	name, err := s.openUnshared(ctx, rx, rds.TypeClusterSnapshot, *in.DBClusterSnapshotIdentifier, nil)
-	return &wire.DescribeDBClusterSnapshotAttributesOutput{DBClusterSnapshotAttributesResult: clusterAttributes(name)}, err
+	return &wire.DescribeDBClusterSnapshotAttributesOutput{
+		DBClusterSnapshotAttributesResult: clusterAttributes(name)}, err
 }
 
 func (s *server) modifyClusterSnapshotAttribute(

@@ -78,7 +78,8 @@ func (s *server) subnetsIn(ctx context.Context, rx store.Rx, name, zone string) 
 func describeSubnetGroup(ctx context.Context, rx store.Rx, g *rds.SubnetGroup) (*wire.DBSubnetGroup, error) {
 	subnets, err := subnetsOf(ctx, rx, g)
 	return &wire.DBSubnetGroup{DBSubnetGroupName: &g.Name, DBSubnetGroupArn: &g.ARN, VpcId: &g.VpcID,
-		DBSubnetGroupDescription: &g.Description, SubnetGroupStatus: new("Complete"), SupportedNetworkTypes: []string{"IPV4"},
+		DBSubnetGroupDescription: &g.Description, SubnetGroupStatus: new("Complete"),
+		SupportedNetworkTypes: []string{"IPV4"},
 		Subnets: service.Convert(subnets, func(subnet *cloud.Subnet) wire.Subnet {
 			return wire.Subnet{SubnetIdentifier: &subnet.ID, SubnetStatus: new("Active"),
 				SubnetAvailabilityZone: &wire.AvailabilityZone{Name: &subnet.Zone}}
@@ -94,7 +95,8 @@ func (s *server) subnetGroupNamed(ctx context.Context, rx store.Rx, name string)
 func (s *server) createSubnetGroup(
 	ctx context.Context, tx store.Tx, in *wire.CreateDBSubnetGroupInput,
 ) (*wire.CreateDBSubnetGroupOutput, error) {
-	group, err := s.newGroup(ctx, tx.Rx, rds.TypeSubnetGroup, *in.DBSubnetGroupName, *in.DBSubnetGroupDescription, in.Tags)
+	group, err := s.newGroup(ctx, tx.Rx, rds.TypeSubnetGroup, *in.DBSubnetGroupName, *in.DBSubnetGroupDescription,
+		in.Tags)
 	g := &rds.SubnetGroup{Group: group}
 	if err := cmp.Or(err, s.setSubnets(ctx, tx.Rx, g, in.SubnetIds)); err != nil {
 		return nil, err
@@ -129,7 +131,8 @@ func (s *server) modifySubnetGroup(
 		return nil
 	})
 	out, describeErr := describeSubnetGroup(ctx, tx.Rx, g)
-	return &wire.ModifyDBSubnetGroupOutput{DBSubnetGroup: out}, cmp.Or(err, describeErr, rds.SubnetGroups.Put(ctx, tx, *g))
+	return &wire.ModifyDBSubnetGroupOutput{DBSubnetGroup: out},
+		cmp.Or(err, describeErr, rds.SubnetGroups.Put(ctx, tx, *g))
 }
 
 func (s *server) deleteSubnetGroup(

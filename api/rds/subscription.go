@@ -157,7 +157,8 @@ func (s *server) describeSubscriptions(
 		return nil, err
 	}
 	page, err := service.PageFrom(ctx, rx, all)
-	return &wire.DescribeEventSubscriptionsOutput{EventSubscriptionsList: service.Convert(page, describeSubscription)}, err
+	return &wire.DescribeEventSubscriptionsOutput{
+		EventSubscriptionsList: service.Convert(page, describeSubscription)}, err
 }
 
 // listWork is a service.WorkLister.

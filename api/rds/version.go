@@ -98,8 +98,8 @@ func checkEngine(name string) error {
 func familyWith(name, version string) (family, error) {
 	f, ok := findFamily(func(f family) bool { return f.engine == name && f.has(version) })
 	if !ok {
-		return f, cmp.Or(checkEngine(name), conflicting("Cannot find version %s for %s. This cloud runs MySQL 8.0 and 8.4, "+
-			"and PostgreSQL 15 to 18. Choose a version from DescribeDBEngineVersions.", cloud.Clip(version), name))
+		return f, cmp.Or(checkEngine(name), conflicting("Cannot find version %s for %s. This cloud runs MySQL 8.0 and "+
+			"8.4, and PostgreSQL 15 to 18. Choose a version from DescribeDBEngineVersions.", cloud.Clip(version), name))
 	}
 	return f, nil
 }

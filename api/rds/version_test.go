@@ -74,7 +74,8 @@ func TestVersionsFollowThePacks(t *testing.T) {
 
 		for written, code := range map[string]string{"16.2": "", "16.4": "", "16.10": "InvalidRestoreFault"} {
 			backup := rds.Snapshot{Data: rds.Data{Engine: "postgres", Pack: "postgres16", Running: written}}
-			d, prepare := s.restored(ctx, rx, rds.TypeInstance, restore{snapshot: backup, original: &rds.Database{}}, &request{})
+			from := restore{snapshot: backup, original: &rds.Database{}}
+			d, prepare := s.restored(ctx, rx, rds.TypeInstance, from, &request{})
 			if err := prepare(); cloud.FaultCode(err) != code || err == nil && d.Running != "16.4" {
 				t.Errorf("a backup of %s is restored onto %s: %v", written, d.Running, err)
 			}

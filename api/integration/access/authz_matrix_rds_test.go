@@ -3,6 +3,7 @@ package access
 import (
 	"maps"
 	"slices"
+	"strings"
 )
 
 // addDatabases adds an instance, a cluster, and one of each group, all named "target".
@@ -43,7 +44,7 @@ func (f *fixture) rdsARNs() (all []string) {
 	f.Root.Query("rds:CreateDBSnapshot", "DBInstanceIdentifier", "target", "DBSnapshotIdentifier", "target").OK()
 	f.Root.Query("rds:CreateDBClusterSnapshot", "DBClusterIdentifier", "target", "DBClusterSnapshotIdentifier", "target").
 		OK()
-	for _, name := range []string{"db", "cluster", "snapshot", "cluster-snapshot", "subgrp", "pg", "cluster-pg", "og", "es"} {
+	for name := range strings.FieldsSeq("db cluster snapshot cluster-snapshot subgrp pg cluster-pg og es") {
 		all = append(all, f.rdsARN(name))
 	}
 	return all

@@ -24,7 +24,8 @@ const allowRDS = `"Effect": "Allow", "Action": "rds:*", "Resource": "*"`
 func TestPolicies(t *testing.T) {
 	inSite(t, func(s *site) {
 		deny := func(action, condition string) string {
-			return `"Effect": "Deny", "Action": "rds:` + action + `", "Resource": "arn:aws:rds:*:*:db:*", "Condition": ` + condition
+			return `"Effect": "Deny", "Action": "rds:` + action + `", "Resource": "arn:aws:rds:*:*:db:*", ` +
+				`"Condition": ` + condition
 		}
 		user := s.Root.AddUser("user", servicetest.Policy(allowRDS,
 			deny("CreateDBInstance", `{"Bool": {"rds:StorageEncrypted": "false"}}`),
@@ -36,7 +37,8 @@ func TestPolicies(t *testing.T) {
 		key := s.Root.JSON("kms:CreateKey", "{}").OK().Field("Arn")
 		s.ok("CreateDBParameterGroup DBParameterGroupName=secret DBParameterGroupFamily=postgres18 Description=text")
 		for _, wrong := range []string{"StorageEncrypted=", "Tags.Tag.1.Value=red", "DBInstanceClass=db.t3.medium",
-			"DBInstanceIdentifier=SECRET", "DBParameterGroupName=secret", "MasterUserPassword= ManageMasterUserPassword=true"} {
+			"DBInstanceIdentifier=SECRET", "DBParameterGroupName=secret",
+			"MasterUserPassword= ManageMasterUserPassword=true"} {
 			call(user, good+" "+wrong).Fails(denied)
 		}
 		call(user, good+" KmsKeyId="+key).Fails("KMSKeyNotAccessibleFault", "kms:CreateGrant")

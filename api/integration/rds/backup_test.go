@@ -29,7 +29,8 @@ func TestSnapshotsAndRestores(t *testing.T) {
 		s.ok("DeleteDBSnapshot DBSnapshotIdentifier=one", "Status=deleted")
 		s.call(restore + "two DBInstanceIdentifier=copy AllocatedStorage=10").Fails(conflicting)
 		s.call(restore + "two DBInstanceIdentifier=copy Engine=mysql").Fails(conflicting)
-		s.ok(restore+"two DBInstanceIdentifier=copy", "DBInstanceClass=db.t3.small MasterUsername=app StorageEncrypted=true")
+		s.ok(restore+"two DBInstanceIdentifier=copy", "DBInstanceClass=db.t3.small MasterUsername=app",
+			"StorageEncrypted=true")
 		s.call("DeleteDBSnapshot DBSnapshotIdentifier=two").Fails(snapshotState, "being restored")
 		s.awaitInstance("copy", "available", "AllocatedStorage=20") // so the copy has kept the disk
 		s.ok("DeleteDBSnapshot DBSnapshotIdentifier=two")

@@ -74,7 +74,7 @@ func (f *formula) operand() float64 {
 		defer f.expect(")")
 		return f.sum()
 	}
-	rest := strings.TrimLeftFunc(f.text, func(r rune) bool { return r == '.' || unicode.IsLetter(r) || unicode.IsDigit(r) })
+	rest := strings.TrimLeftFunc(f.text, func(r rune) bool { return r == '.' || unicode.In(r, unicode.L, unicode.N) })
 	word := f.text[:len(f.text)-len(rest)]
 	f.text = rest
 	switch strings.ToLower(word) {

@@ -205,7 +205,7 @@ type CreateDBClusterInput struct {
 	EnableLimitlessDatabase            *bool `unsupported:"true"`
 	EnableLocalWriteForwarding         *bool `unsupported:"true"`
 	EnablePerformanceInsights          *bool
-	EngineLifecycleSupport             *string `enum:"open-source-rds-extended-support,open-source-rds-extended-support-disabled"`
+	EngineLifecycleSupport             *string `pattern:"open-source-rds-extended-support(-disabled)?"`
 	EngineMode                         *string
 	EngineVersion                      *string
 	GlobalClusterIdentifier            *string `max:"255" min:"1" pattern:"[A-Za-z][0-9A-Za-z-:._]*" unsupported:"true"`
@@ -303,7 +303,7 @@ type CreateDBInstanceInput struct {
 	EnableCustomerOwnedIp              *bool    `unsupported:"true"`
 	EnableIAMDatabaseAuthentication    *bool
 	EnablePerformanceInsights          *bool
-	EngineLifecycleSupport             *string `enum:"open-source-rds-extended-support,open-source-rds-extended-support-disabled"`
+	EngineLifecycleSupport             *string `pattern:"open-source-rds-extended-support(-disabled)?"`
 	EngineVersion                      *string
 	Iops                               *int64 `max:"2147483647" min:"0"`
 	KmsKeyId                           *string
@@ -1642,7 +1642,7 @@ type ModifyDBClusterInput struct {
 	EnableLimitlessDatabase            *bool `unsupported:"true"`
 	EnableLocalWriteForwarding         *bool `unsupported:"true"`
 	EnablePerformanceInsights          *bool
-	EngineLifecycleSupport             *string `enum:"open-source-rds-extended-support,open-source-rds-extended-support-disabled"`
+	EngineLifecycleSupport             *string `pattern:"open-source-rds-extended-support(-disabled)?"`
 	EngineMode                         *string
 	EngineVersion                      *string
 	Iops                               *int64 `max:"2147483647" min:"0" unsupported:"true"`
@@ -1730,7 +1730,7 @@ type ModifyDBInstanceInput struct {
 	EnableIAMDatabaseAuthentication    *bool
 	EnablePerformanceInsights          *bool
 	Engine                             *string
-	EngineLifecycleSupport             *string `enum:"open-source-rds-extended-support,open-source-rds-extended-support-disabled"`
+	EngineLifecycleSupport             *string `pattern:"open-source-rds-extended-support(-disabled)?"`
 	EngineVersion                      *string
 	Iops                               *int64 `max:"2147483647" min:"0"`
 	LicenseModel                       *string
@@ -2090,7 +2090,7 @@ type RestoreDBClusterFromSnapshotInput struct {
 	EnableInternetAccessGateway        *bool `unsupported:"true"`
 	EnablePerformanceInsights          *bool
 	EnableVPCNetworking                *bool   `except:"true" unsupported:"true"`
-	EngineLifecycleSupport             *string `enum:"open-source-rds-extended-support,open-source-rds-extended-support-disabled"`
+	EngineLifecycleSupport             *string `pattern:"open-source-rds-extended-support(-disabled)?"`
 	EngineMode                         *string
 	EngineVersion                      *string
 	Iops                               *int64 `max:"2147483647" min:"0" unsupported:"true"`
@@ -2136,7 +2136,7 @@ type RestoreDBClusterToPointInTimeInput struct {
 	EnableInternetAccessGateway        *bool `unsupported:"true"`
 	EnablePerformanceInsights          *bool
 	EnableVPCNetworking                *bool   `except:"true" unsupported:"true"`
-	EngineLifecycleSupport             *string `enum:"open-source-rds-extended-support,open-source-rds-extended-support-disabled"`
+	EngineLifecycleSupport             *string `pattern:"open-source-rds-extended-support(-disabled)?"`
 	EngineMode                         *string
 	Iops                               *int64 `max:"2147483647" min:"0" unsupported:"true"`
 	KmsKeyId                           *string
@@ -2198,7 +2198,7 @@ type RestoreDBInstanceFromDBSnapshotInput struct {
 	EnableCustomerOwnedIp           *bool    `unsupported:"true"`
 	EnableIAMDatabaseAuthentication *bool
 	Engine                          *string
-	EngineLifecycleSupport          *string `enum:"open-source-rds-extended-support,open-source-rds-extended-support-disabled"`
+	EngineLifecycleSupport          *string `pattern:"open-source-rds-extended-support(-disabled)?"`
 	Iops                            *int64  `max:"2147483647" min:"0"`
 	LicenseModel                    *string
 	ManageMasterUserPassword        *bool
@@ -2253,7 +2253,7 @@ type RestoreDBInstanceToPointInTimeInput struct {
 	EnableCustomerOwnedIp               *bool    `unsupported:"true"`
 	EnableIAMDatabaseAuthentication     *bool
 	Engine                              *string
-	EngineLifecycleSupport              *string `enum:"open-source-rds-extended-support,open-source-rds-extended-support-disabled"`
+	EngineLifecycleSupport              *string `pattern:"open-source-rds-extended-support(-disabled)?"`
 	Iops                                *int64  `max:"2147483647" min:"0"`
 	LicenseModel                        *string
 	ManageMasterUserPassword            *bool

@@ -8,7 +8,7 @@ package wire
 //genwire:set *Input.BackupRetentionPeriod min=0 max=35
 //genwire:set *Input.*Description max=255
 //genwire:set *Input.EnableCloudwatchLogsExports max=10
-//genwire:set *Input.EngineLifecycleSupport enum=open-source-rds-extended-support,open-source-rds-extended-support-disabled
+//genwire:set *Input.EngineLifecycleSupport pattern=open-source-rds-extended-support(-disabled)?
 //genwire:set *Input.EventCategories max=30
 //genwire:set *Input.Filters max=20
 //genwire:set *Input.Iops min=0

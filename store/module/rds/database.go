@@ -19,8 +19,8 @@ type Data struct {
 	Running   string // the newest version of Pack that has started on the data, or is about to
 
 	MasterUser string
-	Name       string `json:",omitempty"` // of the first database in the engine
-	Password   []byte `json:",omitempty"` // sealed, and only until the engine has it; see SetPassword
+	Name       string `json:"DBName,omitempty"` // of the first database in the engine; Snapshot has its own Name
+	Password   []byte `json:",omitempty"`       // sealed, and only until the engine has it; see SetPassword
 
 	KMSKey string `json:",omitempty"` // an ARN; "" without encryption
 }
