@@ -35,6 +35,7 @@ func (f *fixture) forRDS() *fixture {
 	values := maps.Clone(f.values)
 	values["ResourceName"], values["ResourceIdentifier"] = f.rdsARN("db"), f.rdsARN("db")
 	values["SourceDBInstanceIdentifier"], values["DBInstanceIdentifier"] = "target", "target"
+	values["OptInType"], values["AttributeName"] = "immediate", "restore"
 	return &fixture{f.Site, values}
 }
 

@@ -96,13 +96,13 @@ func newFixture(t *testing.T, change func(*sim.Options)) *fixture {
 		}
 	}
 	f.addLoadBalancer(tags)
+	f.addDatabases()
 	f.addGroup()
 	f.addLifecyclePolicy()
 	f.addRetentionRule()
 	f.addFunction()
 	f.addAssociation()
 	f.addStack()
-	f.addDatabases()
 	return f
 }
 
@@ -193,6 +193,9 @@ func (f *fixture) requests(s service.Service) (all []request) {
 		}
 		if name+":"+action == "elb:ModifyLoadBalancerAttributes" { // all its attributes are optional structures
 			parameters = append(parameters, "LoadBalancerAttributes.CrossZoneLoadBalancing.Enabled", "true")
+		}
+		if strings.HasPrefix(action, "Modify") && strings.HasSuffix(action, "ParameterGroup") { // it requires no name
+			parameters = append(parameters, "Parameters.1.ParameterName", "wait_timeout")
 		}
 		if action == "CreateFleet" { // the model does not say that it requires a template
 			parameters = append(parameters, "LaunchTemplateConfigs.1.LaunchTemplateSpecification.LaunchTemplateName",

@@ -132,7 +132,7 @@ func (f *fixture) settled() uint64 {
 		changed := db.Changed()
 		if f.Root.Query("ec2:DescribeInstances").OK().Field("name") == "running" &&
 			f.Root.Query("elbv2:DescribeLoadBalancers").OK().Field("Code") == "active" &&
-			f.Root.Query("rds:DescribeDBInstances").OK().Field("DBInstanceStatus") == "available" &&
+			f.Root.Query("rds:DescribeDBInstances").OK().Field("DBInstanceStatus") != "creating" &&
 			!strings.Contains(f.Root.Query("ec2:DescribeVolumes").OK().Body, "ing</status>") {
 			return db.Rev()
 		}
