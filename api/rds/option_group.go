@@ -12,6 +12,8 @@ import (
 	"eucad/store/module/rds"
 )
 
+const optionGroupState = "InvalidOptionGroupStateFault"
+
 func (s *server) setOptionGroup(ctx context.Context, rx store.Rx, d *rds.Database, m *rds.Member, r *request) error {
 	if r.OptionGroupName == nil {
 		return nil
@@ -49,19 +51,19 @@ func (s *server) createOptionGroup(
 func (s *server) deleteOptionGroup(
 	ctx context.Context, tx store.Tx, in *wire.DeleteOptionGroupInput,
 ) (*wire.DeleteOptionGroupOutput, error) {
-	const code = "InvalidOptionGroupStateFault"
 	g, err := open[rds.OptionGroup](ctx, s, tx.Rx, rds.TypeOptionGroup, *in.OptionGroupName)
 	switch {
 	case err != nil:
 		return nil, err
 	case isDefault(g.Name):
-		return nil, cloud.Faultf(code, "Default option groups cannot be deleted.")
+		return nil, cloud.Faultf(optionGroupState, "Default option groups cannot be deleted.")
 	}
 	return nil, cmp.Or(eachSettings(ctx, tx.Rx, func(_ *rds.Database, user ref, settings *rds.Settings) error {
 		if settings.Recorded[recordedOptionGroup] != g.Name {
 			return nil
 		}
-		return cloud.Faultf(code, "The option group '%s' cannot be deleted because %s uses it.", g.Name, user.name)
+		return cloud.Faultf(optionGroupState, "The option group '%s' cannot be deleted because %s uses it.", g.Name,
+			user.name)
 	}), rds.OptionGroups.Delete(ctx, tx, *g))
 }
 

@@ -117,6 +117,11 @@ var borrowed = map[string][]string{
 	"api/rds": {"ec2.DefaultVpc", "ec2.EnsureGuestCA", "ec2.GroupByName", "ec2.Groups", "ec2.GuestCA", "ec2.Subnets",
 		"ec2.SubnetsOfVpc"},
 
+	// A database's volumes and snapshots are those of its account's companion, which makes no calls.
+	"store/module/rds": {"ec2", "outbox", "store.Tags", "store.PutTag", "store.DeleteTag"},
+	"api/serviceguest": {"kms.KindKey"},
+	"api/rds/monitor":  {"logs.MaxEvents", "logs.Event", "logs.Position", "logs.Time", "logs.Stream", "logs.Message"},
+
 	"ebs":     {"ec2"},           // reads and writes EC2's snapshots
 	"diskkey": {"ec2"},           // chooses the keys of EC2's disks
 	"dlm":     {"ec2", "outbox"}, // a run commits together with its snapshots
