@@ -26,8 +26,8 @@ func (p *proposal) addChange(k *kind, def *template.Resource, live *row, next *c
 		}
 		p.addAttributes(&c, k, def, live, next)
 		if *c.Replacement != "False" {
-			c.PolicyAction = new("ReplaceAnd" + policyFor(new(cfn.Operation), &row{Resource: cfn.Resource{
-				Retired: cfn.Replaced, UpdateReplacePolicy: def.UpdateReplacePolicy}}))
+			c.PolicyAction = new("ReplaceAnd" + policyFor(new(cfn.Operation), &row{state: live.state,
+				Resource: cfn.Resource{Type: def.Type, Retired: cfn.Replaced, UpdateReplacePolicy: def.UpdateReplacePolicy}}))
 		}
 	}
 	p.changes = append(p.changes, c)
@@ -115,10 +115,19 @@ func (p *proposal) addAttributes(c *wire.ResourceChange, k *kind, def *template.
 		addDetail(c, wire.ResourceChangeDetail{Evaluation: new("Static"),
 			Target: p.target("Tags", "/Tags", resource.Pairs(old.Tags), resource.Pairs(next.Tags))})
 	}
+	if name := p.followed(k, next); name != "" {
+		addDetail(c, wire.ResourceChangeDetail{Evaluation: new("Dynamic"), ChangeSource: new("Automatic"),
+			Target: &wire.ResourceTargetDefinition{Attribute: new("Properties"), Name: &name,
+				RequiresRecreation: new("Never")}})
+	}
 	if k.name == stackType && len(c.Details) == 0 {
 		addDetail(c, wire.ResourceChangeDetail{Evaluation: new("Dynamic"), ChangeSource: new("Automatic"),
 			Target: &wire.ResourceTargetDefinition{Attribute: new("Properties"), RequiresRecreation: new("Never")}})
 	}
+}
+
+func (p *proposal) followed(k *kind, next *config) string {
+	return k.followed(next, p.live, func(other *row) bool { return p.pending[other.LogicalID] == update })
 }
 
 func (p *proposal) target(attribute, path string, old, next any) *wire.ResourceTargetDefinition {

@@ -76,6 +76,9 @@ func (r *run) begin(ctx context.Context, def *template.Resource, live *row) erro
 	r.redactor.add(next.Secrets)
 	var note string
 	if rollback && live != nil {
+		if restoreOrigin(k, &live.Applied, next) {
+			r.changed[live] = true
+		}
 		if kept := withoutReplacement(k, &live.Applied, next); len(kept) > 0 {
 			note = "Not rolled back, because that would replace the resource: " + strings.Join(kept, ", ")
 		}
@@ -83,6 +86,9 @@ func (r *run) begin(ctx context.Context, def *template.Resource, live *row) erro
 	a := decide(k, def, live, next)
 	if k.name == stackType && (a == keep || a == record) && (!rollback || live.Pass > r.stack.Stable) {
 		a = update // its template may have changed
+	}
+	if (a == keep || a == record) && r.follows(k, next) {
+		a = update
 	}
 	if a == keep || a == record {
 		r.note(def, live, next, a, note)
@@ -100,6 +106,12 @@ func (r *run) begin(ctx context.Context, def *template.Resource, live *row) erro
 	}
 	r.beginChange(def, live, next, a, note)
 	return nil
+}
+
+// follows is resource.Step.Follows. It includes the updates of a failed operation that this one retries.
+func (r *run) follows(k *kind, c *config) bool {
+	return !r.stack.Operation.TagsOnly &&
+		k.followed(c, r.live, func(other *row) bool { return other.Pass > r.stack.Stable }) != ""
 }
 
 // checkChange refuses what the stack policy forbids, and a replacement that needs the name of the old resource.

@@ -72,6 +72,9 @@ func (e *evaluator) config(ctx context.Context, def *template.Resource) (*config
 		}
 		c.Secrets = append(c.Secrets, result.Secrets...)
 	}
+	if k := kindOf(def.Type); k != nil && k.Password != "" && c.Properties.Known(k.Password) != "" {
+		c.Secrets = append(c.Secrets, c.Properties.Known(k.Password))
+	}
 	if sizeOf(c.Properties)+sizeOf(c.Metadata) > maxConfig {
 		return nil, invalid("Template error: %s is larger than %d bytes after evaluation (line %d)", def.Name, maxConfig,
 			def.Line)

@@ -3,6 +3,7 @@ package cloudformation
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"eucad/api/cloudformation/resource"
 	"eucad/api/cloudformation/template"
@@ -43,6 +44,19 @@ func decide(k *kind, def *template.Resource, live *row, next *config) action {
 		return record
 	}
 	return keep
+}
+
+// followed returns a property of Type.Follows that names an updated resource, or "".
+func (k *kind) followed(c *config, live map[string]*row, updated func(*row) bool) string {
+	for _, property := range slices.Sorted(maps.Keys(k.Follows)) {
+		for _, other := range live {
+			named := other.PhysicalID != "" && strings.EqualFold(other.PhysicalID, c.Properties.String(property))
+			if named && other.Type == k.Follows[property] && updated(other) {
+				return property
+			}
+		}
+	}
+	return ""
 }
 
 // startsOver reports whether a resource whose creation has failed is deleted and created again. A nested stack is
@@ -91,6 +105,18 @@ func withoutReplacement(k *kind, old, next *config) (kept []string) {
 		}
 	}
 	return kept
+}
+
+// restoreOrigin gives old the properties of Type.Origin that an update has dropped, and reports whether there were any.
+// If a rollback left them out, the next update would replace the resource.
+func restoreOrigin(k *kind, old, next *config) (restored bool) {
+	for name := range strings.FieldsSeq(k.Origin) {
+		if k.recreation(name, next, old) == resource.Never && k.recreation(name, old, next) != resource.Never {
+			old.Properties.Set(name, next.Properties[name])
+			restored = true
+		}
+	}
+	return restored
 }
 
 // startingPoint returns what an update has to assume. After a failed one, each property has either of two values, so
@@ -153,6 +179,10 @@ func policyFor(op *cfn.Operation, r *row) string {
 	policy := r.DeletionPolicy
 	if r.Retired == cfn.Replaced {
 		policy = r.UpdateReplacePolicy
+	}
+	if k := kindOf(r.Type); policy == "" && k != nil && k.SnapshotByDefault != nil &&
+		k.SnapshotByDefault(r.Applied.Properties) {
+		policy = "Snapshot"
 	}
 	undone := r.Retired == cfn.Discarded || r.Incomplete || op.Undoes
 	switch {

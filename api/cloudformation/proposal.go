@@ -241,6 +241,9 @@ func (p *proposal) preview(ctx context.Context, in *request) error {
 				return err
 			}
 		}
+		if (a == keep || a == record) && p.followed(k, next) != "" {
+			a = update
+		}
 		if p.pending[def.Name] = a; a != keep {
 			p.addChange(k, def, live, next, a)
 		}

@@ -128,7 +128,7 @@ func (h *host) execute(ctx context.Context) (err error) {
 	k, a := kindOf(h.row.Type), action(h.row.Step.Action)
 	h.step = h.stepFor(h.stack, h.row, h)
 	h.step.Now = h.step.Started.Add(h.waited(h.step.Started)) // so every handler's deadlines stand still in doubt
-	h.step.Doomed = h.doomed
+	h.step.Doomed, h.step.Follows = h.doomed, h.follows(k, &h.row.Applied)
 	switch {
 	case a.creates(): // also when it is cancelled, because only the handler can find the physical ID in its journal
 		return k.RunCreate(ctx, &h.step)

@@ -11,7 +11,10 @@ var workarounds = []struct{ types, advice string }{
 	{"AWS::Serverless::", "Use the types AWS::Lambda::* instead."},
 	{"AWS::ApiGateway", "Call the function through an AWS::Lambda::Url, or as a load balancer's target."},
 	{"AWS::EFS:: AWS::FSx::", "Export an EBS volume from an instance over NFS, or keep the files in S3."},
-	{"AWS::RDS:: AWS::DocDB:: AWS::ElastiCache:: AWS::MemoryDB::",
+	{"AWS::RDS::DBSecurityGroup", "Name an AWS::EC2::SecurityGroup in the database's VPCSecurityGroups."},
+	{"AWS::RDS::DBProxy", "Connect to the database's own endpoint."},
+	{"AWS::RDS::GlobalCluster", "A cloud has one region. Give the cluster readers in other zones."},
+	{"AWS::DocDB:: AWS::ElastiCache:: AWS::MemoryDB::",
 		"Run the database on an instance with an EBS volume, or pass an existing one's address as a parameter."},
 	{"AWS::ECR::", "Use an outside registry, or run one on an instance. " +
 		"To bootstrap the CDK, use the template that `eucad cdk-template` prints."},

@@ -24,7 +24,7 @@ type Inventory map[string]string
 // unowned lists the tables of history and bookkeeping, whose rows outlive the resources that they describe.
 const unowned = `account acm_authority autoscaling_activity autoscaling_refresh cloudwatch_action cloudwatch_history
 	console_session dlm_backup elb_health elb_log_source events_schedule lambda_code lambda_counter outbox_entry
-	route53_change route53_status`
+	rds_event route53_change route53_status`
 
 // ended matches the rows of deleted resources, which services keep for a while.
 var ended = regexp.MustCompile(`^(terminated|deleted|deleted_terminating|cancelled|cancelled_terminating|closed|` +

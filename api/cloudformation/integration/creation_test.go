@@ -18,13 +18,13 @@ var withoutType = map[string]string{
 	"AWS has no type": `acm:ImportCertificate autoscaling:AttachInstances ec2:CopyImage ec2:CopySnapshot
 		ec2:CreateDefaultSubnet ec2:CreateDefaultVpc ec2:CreateImage ec2:CreateReplaceRootVolumeTask ec2:CreateSnapshots
 		ec2:CreateSubnetCidrReservation ec2:ImportImage ec2:ImportSnapshot ec2:PurchaseCapacityBlock ec2:RegisterImage
-		ec2:RequestSpotInstances iam:CreateAccountAlias kms:CreateGrant`,
+		ec2:RequestSpotInstances iam:CreateAccountAlias kms:CreateGrant rds:CopyDBClusterSnapshot rds:CopyDBSnapshot
+		rds:CreateDBClusterSnapshot rds:CreateDBSnapshot`,
 	"AWS has no property": `s3:PutBucketRequestPayment`,
 	"it carries data": `ebs:PutSnapshotBlock events:PutEvents logs:PutLogEvents monitoring:PutMetricData s3:CopyObject
 		s3:CreateMultipartUpload s3:PutObject s3:PutObjectAcl s3:PutObjectLegalHold s3:PutObjectRetention
 		s3:PutObjectTagging s3:UploadPart s3:UploadPartCopy`,
-	"the type does the same with another action": `secretsmanager:PutSecretValue`,
-	"the type refuses all but the default":       `s3:PutBucketAbac`,
+	"the type refuses all but the default": `s3:PutBucketAbac`,
 	"a type calls it, but not in these templates": `autoscaling:AttachLoadBalancers ec2:AssociateIamInstanceProfile
 		ec2:CreateLocalGatewayRouteTableVpcAssociation ec2:CreateSnapshot ec2:ImportKeyPair iam:CreateLoginProfile
 		logs:AssociateKmsKey`,

@@ -107,13 +107,14 @@ B: *q`)
 func TestRefusalsNameTheWayAround(t *testing.T) {
 	cfntest.Simulate(t, func(c *cfntest.Cloud) {
 		for resource, want := range map[string]string{
-			"R: {Type: AWS::ApiGateway::RestApi}": "AWS::Lambda::Url",
-			"R: {Type: AWS::EFS::FileSystem}":     "NFS",
-			"R: {Type: AWS::RDS::DBInstance}":     "Run the database",
-			"R: {Type: AWS::ECS::Cluster}":        "user data",
-			"R: {Type: AWS::EC2::VPNGateway}":     "VPN server",
-			"R: {Type: AWS::EC2::TransitGateway}": "VPCPeeringConnection",
-			"R: {Type: AWS::SQS::Queue\u200b}":    "invisible character U+200B",
+			"R: {Type: AWS::ApiGateway::RestApi}":  "AWS::Lambda::Url",
+			"R: {Type: AWS::EFS::FileSystem}":      "NFS",
+			"R: {Type: AWS::DocDB::DBCluster}":     "Run the database",
+			"R: {Type: AWS::RDS::DBSecurityGroup}": "VPCSecurityGroups",
+			"R: {Type: AWS::ECS::Cluster}":         "user data",
+			"R: {Type: AWS::EC2::VPNGateway}":      "VPN server",
+			"R: {Type: AWS::EC2::TransitGateway}":  "VPCPeeringConnection",
+			"R: {Type: AWS::SQS::Queue\u200b}":     "invisible character U+200B",
 		} {
 			c.Stack("s").Start("CreateStack", "Resources:\n  "+resource).Fails("ValidationError", want)
 		}

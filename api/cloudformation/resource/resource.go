@@ -46,6 +46,10 @@ type Type struct {
 	// Update, if it has a Do, runs on every update, also if no property has changed.
 	Update Operation
 
+	// Follows has the type of the resource that each of some properties names. An update of that one in the same stack
+	// also updates this one, with Step.Follows set.
+	Follows map[string]string
+
 	// Recreate makes every update a deletion and then a creation, for resources of which two cannot exist at once.
 	// The properties in InPlace are left to Setters.
 	Recreate bool
@@ -55,13 +59,18 @@ type Type struct {
 	Replace, InPlace string
 	ReplaceIf        func(property string, old, next Values) bool
 
+	// Origin lists properties that a template may drop in place, but not add. A rollback adds them without a call.
+	Origin string
+
 	// Delete may fail with "not found", which is success, or with a dependency error, which is retried.
 	// With AwaitDeletion, the resource is then read until it is gone.
 	Delete        Operation
 	AwaitDeletion bool
 
 	// Snapshot, if set, permits the deletion policy of that name. It runs before Delete.
-	Snapshot func(context.Context, *Step) error
+	// SnapshotByDefault reports whether that is the policy of a resource whose template names none.
+	Snapshot          func(context.Context, *Step) error
+	SnapshotByDefault func(p Values) bool
 
 	// Read describes the resource, at the path Item of its output. Get replaces both, and returns nil if the resource
 	// is missing. Created is the path of the same description in Create's output, which saves a read.
@@ -78,6 +87,9 @@ type Type struct {
 	Attributes map[string]string
 	Derive     func(ctx context.Context, s *Step, item Values) error
 	Secret     string
+
+	// Password is a property that must not be shown, even if the template does not hide it.
+	Password string
 
 	// Affects lists the properties with the IDs of resources whose attributes this one changes. They are read again.
 	Affects string

@@ -38,6 +38,7 @@ type Step struct {
 	CreationPolicy, UpdatePolicy Values
 	Rollback                     bool
 	Dirty                        bool // an earlier update has stopped halfway
+	Follows                      bool // the operation has updated a resource that Type.Follows names
 	Started, Now                 time.Time
 
 	// Doomed reports whether the operation will delete the stack's resource with this physical ID, if it succeeds.

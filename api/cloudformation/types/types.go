@@ -22,6 +22,7 @@ import (
 	"eucad/api/cloudformation/types/lambda"
 	"eucad/api/cloudformation/types/logs"
 	"eucad/api/cloudformation/types/rbin"
+	"eucad/api/cloudformation/types/rds"
 	"eucad/api/cloudformation/types/route53"
 	"eucad/api/cloudformation/types/s3"
 	"eucad/api/cloudformation/types/secretsmanager"
@@ -35,8 +36,8 @@ var All = sync.OnceValue(func() resource.Table {
 	all := resource.Table{}
 	for _, table := range []resource.Table{
 		acm.Types(), autoscaling.Types(), cloudwatch.Types(), dlm.Types(), rbin.Types(), ec2.Types(), elb.Types(),
-		elbv2.Types(), events.Types(), iam.Types(), kms.Types(), lambda.Types(), logs.Types(), route53.Types(),
-		s3.Types(), secretsmanager.Types(), sns.Types(), sqs.Types(), ssm.Types(),
+		elbv2.Types(), events.Types(), iam.Types(), kms.Types(), lambda.Types(), logs.Types(), rds.Types(),
+		route53.Types(), s3.Types(), secretsmanager.Types(), sns.Types(), sqs.Types(), ssm.Types(),
 	} {
 		maps.Copy(all, table)
 	}

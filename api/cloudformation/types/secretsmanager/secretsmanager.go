@@ -18,8 +18,9 @@ const api = "secretsmanager:"
 // Types returns Secrets Manager's types.
 func Types() resource.Table {
 	return resource.Table{
-		"AWS::SecretsManager::RotationSchedule": rotationType(),
-		"AWS::SecretsManager::Secret":           secretType(),
+		"AWS::SecretsManager::RotationSchedule":       rotationType(),
+		"AWS::SecretsManager::Secret":                 secretType(),
+		"AWS::SecretsManager::SecretTargetAttachment": attachmentType(),
 		"AWS::SecretsManager::ResourcePolicy": {
 			Create: resource.Operation{Action: api + "PutResourcePolicy"}, ID: "ARN", Overwrites: true,
 			Exists: func(ctx context.Context, s *resource.Step) (bool, error) {
