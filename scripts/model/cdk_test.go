@@ -9,9 +9,19 @@ import (
 	"eucad/scripts/tier"
 )
 
-// TestCDK runs testdata/cdk.sh in a copy of docs/examples/cdk, in a network that has only loopback.
 func TestCDK(t *testing.T) {
 	tier.Require(t, tier.Clients)
+	runCDK(t, map[string]string{"life_cycle": "--cdk", "bootstrap": "", "new_project": "--cdk"})
+}
+
+func TestCDKDatabases(t *testing.T) {
+	tier.Require(t, tier.Databases)
+	runCDK(t, map[string]string{"databases": "--cdk"})
+}
+
+// runCDK runs functions of testdata/cdk.sh, each with its options of eucad sim. They run in a copy of
+// docs/examples/cdk, in a network that has only loopback.
+func runCDK(t *testing.T, functions map[string]string) {
 	t.Parallel()
 	root, err := filepath.Abs("../..")
 	if err != nil {
@@ -23,7 +33,7 @@ func TestCDK(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("needs root for a network namespace")
 	}
-	for name, options := range map[string]string{"life_cycle": "--cdk", "bootstrap": "", "new_project": "--cdk"} {
+	for name, options := range functions {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			cmd := simShell(t, `set -e

@@ -19,6 +19,8 @@ import (
 const (
 	broad  = "broad"     // the configuration of the default run
 	queues = "messaging" // the provider waits minutes for queues
+
+	databases = "testdata/configurations/rds_" // the prefix of those of TestDatabases
 )
 
 // TestLifecycle takes each configuration in testdata through apply, an update, import and destroy.
@@ -29,6 +31,7 @@ func TestLifecycle(t *testing.T) {
 	if len(files) == 0 {
 		t.Fatal("no configurations")
 	}
+	files = slices.DeleteFunc(files, func(f string) bool { return strings.HasPrefix(f, databases) })
 	// The longest starts first, or the run would end with it alone. Subtests that call Parallel start in any order.
 	const longest = "testdata/configurations/" + queues + ".tf"
 	files = slices.Insert(slices.DeleteFunc(files, func(f string) bool { return f == longest }), 0, longest)
@@ -46,6 +49,20 @@ func TestLifecycle(t *testing.T) {
 				c.prepare(file)
 				c.runLifecycle(tier.Full() && name != queues || tier.Exhaustive())
 			})
+		})
+	}
+}
+
+// TestDatabases is TestLifecycle for RDS. The provider sleeps for a minute after each change of an instance.
+func TestDatabases(t *testing.T) {
+	tier.Require(t, tier.Databases)
+	t.Parallel()
+	for _, name := range []string{"instances", "clusters"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := startCloud(t, "us-east-1")
+			c.prepare(databases + name + ".tf")
+			c.runLifecycle(tier.Exhaustive())
 		})
 	}
 }

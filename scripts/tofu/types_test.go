@@ -31,6 +31,23 @@ var resourceTypes = map[string]resourceType{
 	"aws_lambda_layer_version_permission":     {},
 	"aws_lambda_permission":                   {importID: "{function_name}/{statement_id}"},
 
+	// RDS
+	"aws_db_cluster_snapshot":   {actions: "CreateDBClusterSnapshot"},
+	"aws_db_event_subscription": {actions: "CreateEventSubscription"},
+	"aws_db_instance": {actions: "CreateDBInstance CreateDBInstanceReadReplica", importID: "{identifier}",
+		localArguments: []string{"apply_immediately", "manage_master_user_password", "password", "skip_final_snapshot",
+			"engine_version"}}, // an import has the whole version, of which a configuration may name a prefix
+	"aws_db_option_group":    {actions: "CreateOptionGroup"},
+	"aws_db_parameter_group": {actions: "CreateDBParameterGroup"},
+	"aws_db_snapshot":        {actions: "CreateDBSnapshot"},
+	"aws_db_snapshot_copy":   {actions: "CopyDBSnapshot"},
+	"aws_db_subnet_group":    {actions: "CreateDBSubnetGroup"},
+	"aws_rds_cluster": {actions: "CreateDBCluster",
+		localArguments: []string{"apply_immediately", "manage_master_user_password"}},
+	"aws_rds_cluster_instance":        {localArguments: []string{"apply_immediately", "force_destroy"}},
+	"aws_rds_cluster_parameter_group": {actions: "CreateDBClusterParameterGroup"},
+	"aws_rds_cluster_snapshot_copy":   {actions: "CopyDBClusterSnapshot"},
+
 	// SQS and SNS
 	"aws_sns_topic":        {actions: "CreateTopic SetTopicAttributes"},
 	"aws_sns_topic_policy": {},

@@ -148,4 +148,61 @@ new_project() {
 	expect 0 'One: destroyed' cdk destroy --all --force --app cdk.out
 }
 
+# databases leaves the constructs' defaults: generated secrets with attachments, and final snapshots.
+databases() {
+	local before first
+	cat >app.js <<-'END'
+		const { App, Duration, Stack, aws_ec2: ec2, aws_rds: rds } = require('aws-cdk-lib');
+		const stack = new Stack(new App(), 'Data');
+		const second = Boolean(stack.node.tryGetContext('second'));
+		const vpc = new ec2.Vpc(stack, 'Vpc', { restrictDefaultSecurityGroup: false });
+		const instance = new rds.DatabaseInstance(stack, 'Instance', {
+		  vpc,
+		  engine: rds.DatabaseInstanceEngine.postgres({ version: rds.PostgresEngineVersion.VER_17 }),
+		  ...(second && { multiAz: true, allocatedStorage: 120, parameters: { max_connections: '50' } }),
+		});
+		const cluster = new rds.DatabaseCluster(stack, 'Cluster', {
+		  vpc,
+		  engine: rds.DatabaseClusterEngine.auroraMysql({ version: rds.AuroraMysqlEngineVersion.VER_3_08_0 }),
+		  writer: rds.ClusterInstance.provisioned('Writer'),
+		  readers: [rds.ClusterInstance.serverlessV2(second ? 'Second' : 'First')],
+		  ...(second && { backup: { retention: Duration.days(7) }, parameters: { wait_timeout: '60' } }),
+		});
+		const clients = new ec2.SecurityGroup(stack, 'Clients', { vpc });
+		[instance, cluster].forEach((database) => database.connections.allowDefaultPortFrom(clients));
+		if (second) {
+		  const instanceType = new ec2.InstanceType('t3.micro');
+		  new rds.DatabaseInstanceReadReplica(stack, 'Replica', { vpc, sourceDatabaseInstance: instance, instanceType });
+		}
+	END
+	before=$(inventory)
+	expect 0 'CREATE_COMPLETE' deploy
+	first=$(secrets)
+	expect 0 '"engine":"mysql","host":"data-cluster[^\n]*\.cluster-[^\n]*"password":"[^\n]*"port":3306' echo "$first"
+	expect 0 '"engine":"postgres","host":"data-instance[^\n]*"password":"[^\n]*"port":5432' echo "$first"
+	expect 0 'No drift detected' cdk drift --fail
+
+	expect 0 'Rebooting the instance.*UPDATE_COMPLETE' deploy --context second=1
+	same "the secrets" "$first" "$(secrets)"
+	expect 0 '^True\t120\tin-sync\n$' aws rds describe-db-instances --query \
+		'DBInstances[?ReadReplicaDBInstanceIdentifiers].[MultiAZ,AllocatedStorage,DBParameterGroups[0].ParameterApplyStatus]'
+	expect 0 '^7\t2\n$' aws rds describe-db-clusters \
+		--query 'DBClusters[].[BackupRetentionPeriod,length(DBClusterMembers)]'
+	expect 0 'There were no differences' cdk diff --method change-set --fail --context second=1
+	expect 0 'No drift detected' cdk drift --fail --context second=1
+
+	expect 0 'Data: destroyed' cdk destroy --force
+	same "the resources before and after" "$before" \
+		"$(inventory; aws rds describe-db-instances; aws rds describe-db-clusters)"
+	expect 0 '^manual\tavailable\n$' aws rds describe-db-snapshots --query 'DBSnapshots[].[SnapshotType,Status]'
+	expect 0 '^manual\tavailable\n$' aws rds describe-db-cluster-snapshots \
+		--query 'DBClusterSnapshots[].[SnapshotType,Status]'
+}
+
+secrets() {
+	for id in $(aws secretsmanager list-secrets --query 'sort(SecretList[].ARN)'); do
+		aws secretsmanager get-secret-value --secret-id "$id" --query SecretString
+	done
+}
+
 "$1"
