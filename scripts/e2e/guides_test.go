@@ -28,7 +28,8 @@ func TestGuides(t *testing.T) {
 	needsRootAnd(t, "curl", "dig", "openssl")
 	r := newReader(t)
 	r.follow(t, quickStart, "")
-	r.ok(r.checkout+"/build/eucad", "pack", "import", packFile(t, "base"), packFile(t, "python3.13"))
+	r.ok(r.checkout+"/build/eucad", "pack", "import", packFile(t, "base"), packFile(t, "python3.13"),
+		packFile(t, "postgres17"))
 	r.ok(r.checkout+"/scripts/resolver", "add", "eucad.internal", "127.0.0.153")
 	prepared := doctest.Script(t, docs+"use/clients.md", "Run the examples") +
 		`first=$(eucad instances --state running | grep -om 1 'i-[0-9a-f]\{17\}')` + "\n"
