@@ -30,8 +30,10 @@ const unowned = `account acm_authority autoscaling_activity autoscaling_refresh 
 var ended = regexp.MustCompile(`^(terminated|deleted|deleted_terminating|cancelled|cancelled_terminating|closed|` +
 	`released|PendingDeletion)$`)
 
-// awsManaged matches the keys and aliases that a service creates for an account on first use.
-var awsManaged = regexp.MustCompile(`^kms_key .*"Service":"\w|^kms_alias .*alias/aws/`)
+// awsManaged matches the keys and aliases that a service creates for an account on first use, and the snapshots that
+// RDS takes at times of its own.
+var awsManaged = regexp.MustCompile(`^kms_key .*"Service":"\w|^kms_alias .*alias/aws/|` +
+	`^rds_snapshot .*"Purpose":"(automated|seed)"`)
 
 // Inventory returns what the caller's account owns.
 func (c *Cloud) Inventory(caller *servicetest.Client) Inventory {
