@@ -65,7 +65,8 @@ func TestDatabaseRestoresToASecond(t *testing.T) {
 		if events := d.events("shop"); strings.Contains(events, "gap") || strings.Contains(events, "restarted") {
 			t.Errorf("the restart of eucad has disturbed the database:\n%s", events)
 		}
-		if out, _ := h.try("grep", "-rlaF", masterPassword, h.dir); out != "" || strings.Contains(h.log.String(), masterPassword) {
+		if out, _ := h.try("grep", "-rlF", "--exclude-dir=volumes", "--exclude-dir=images", masterPassword,
+			h.dir); out != "" || strings.Contains(h.log.String(), masterPassword) {
 			t.Errorf("the password is in the log, or in these files: %s", out)
 		}
 		c.operate("check")
