@@ -73,7 +73,7 @@ func (f *FrontEnd) buildParts(ctx context.Context, objects *object.Store, types 
 	db, cfg, o := f.db, f.cfg, f.opt
 	f.Books, f.Guests = meter.New(db, objects, cfg, types, f.zones), guests.New(db, cfg, o.Guests)
 	g, err := gate.Open(ctx, gate.Options{DB: db, Config: cfg, Books: f.Books, Guests: f.Guests,
-		Archive: auditArchive{objects.Folder("audit")}, Shared: o.Term != nil, Faults: o.Development.Faults})
+		Archive: objects.Folder("audit"), Shared: o.Term != nil, Faults: o.Development.Faults})
 	if err != nil {
 		return err
 	}
@@ -195,11 +195,4 @@ func (f *FrontEnd) buildWebConsole() {
 		Connect: f.streams, Agents: f.agents, SSHAddress: address, SSHHostKey: hostKey,
 		Shared: f.opt.Group != nil, Simulated: f.opt.Clock != nil, Guests: f.functions.guests,
 		Alias: f.opt.Development.Alias, AliasOf: f.opt.Development.AliasOf})
-}
-
-// An auditArchive is a folder as an audit.Archive.
-type auditArchive struct{ object.Folder }
-
-func (a auditArchive) Delete(ctx context.Context, name string) error {
-	return a.Folder.Delete(ctx, name)
 }

@@ -133,8 +133,13 @@ func (f Folder) Copy(ctx context.Context, name string, from Folder, source strin
 	return f.Put(ctx, name, r, size)
 }
 
-// Delete deletes files, if they exist, in one transaction.
-func (f Folder) Delete(ctx context.Context, names ...string) error {
+// Delete deletes a file, if it exists.
+func (f Folder) Delete(ctx context.Context, name string) error {
+	return f.delete(ctx, Target{Name: name})
+}
+
+// DeleteAll is Delete for many files, in one transaction.
+func (f Folder) DeleteAll(ctx context.Context, names []string) error {
 	var targets []Target
 	for _, name := range names {
 		targets = append(targets, Target{Name: name})

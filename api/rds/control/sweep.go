@@ -65,7 +65,7 @@ func (m *Manager) sweepChain(ctx context.Context, account, database, chain strin
 		if err != nil || len(names) == 0 {
 			break
 		}
-		if err = m.logs.Delete(ctx, names...); err != nil {
+		if err = m.logs.DeleteAll(ctx, names); err != nil {
 			break
 		}
 		err = m.DB.Write(ctx, func(tx store.Tx) error {

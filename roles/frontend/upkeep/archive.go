@@ -42,6 +42,3 @@ func (a archive) Get(ctx context.Context, id string) ([]byte, error) {
 
 // Held implements traffic.Archive.
 func (a archive) Held() bool { return a.objects.Held() }
-
-// Delete implements traffic.Archive.
-func (a archive) Delete(ctx context.Context, id string) error { return a.Folder.Delete(ctx, id) }
