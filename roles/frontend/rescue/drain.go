@@ -132,6 +132,9 @@ func (r *Rescuer) leaveRunning(
 	if how == cloud.DrainStopped || how == cloud.DrainLive {
 		return "", ec2.Stay(ctx, tx, &i, stays)
 	}
+	if i.Service != nil && how != cloud.DrainRestart { // its clients would be cut off
+		return "", ec2.Stay(ctx, tx, &i, stays+"; only a drain with --restart restarts a database")
+	}
 	if _, err := ec2.PlaceElsewhere(ctx, tx, &i, r.opt.Policy); err != nil { // it runs on, rather than wait for room
 		return "", stayOrInterrupt(ctx, tx, &i, how, reasonOf(err))
 	}
