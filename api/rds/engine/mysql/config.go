@@ -64,6 +64,9 @@ func variables(s engine.Settings) map[string]string {
 		"temptable_max_ram":               strconv.Itoa(min(max(s.MemoryMiB/16, 16), 1024) << 20),
 		"time_zone":                       "UTC",
 	}
+	if s.CPUs <= 4 { // the threads would spin on the CPUs that the sessions need
+		all["innodb_log_writer_threads"] = "0"
+	}
 	if s.Parameters["innodb_log_file_size"] != "" { // the capacity would override it
 		delete(all, "innodb_redo_log_capacity")
 	}
