@@ -100,7 +100,7 @@ func (m *Manager) Run(ctx context.Context) error {
 			due = true
 		case <-progress:
 			for _, c := range m.all() {
-				if c.busy.Load() {
+				if c.busy.Load() || m.Guests.Simulated { // a simulated connection does not end with its guest
 					signal(c.wake)
 				}
 			}

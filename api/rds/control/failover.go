@@ -57,6 +57,8 @@ func (p *pass) choosePrimary() {
 		p.promote(newest, "its volume shows that it was promoted after the cloud's records were saved")
 	case p.rolledBack(primary) && promotable:
 		p.promote(standby, "the primary's volume was lost")
+	case p.rolledBack(primary) && p.status(standby) != nil && !p.rolledBack(standby) && standby.Serving:
+		p.promote(standby, "the primary's volume was lost. The standby was not in sync, so the last commits may be missing")
 	case p.rolledBack(primary) && p.status(primary) != nil:
 		p.event(p.arnOf(primary), "recovery", 21, "The volume was lost, and has been recreated from the cloud's backup. "+
 			"It lacks the commits after %s.", p.machines[primary.ID].Volume.RolledBackTo.UTC().Format(time.RFC3339))
@@ -135,7 +137,7 @@ func (p *pass) synchronize() {
 			d.Standby = best.ID
 		}
 	case standby == nil:
-	case d.Sync != rds.Async && status != nil && status.StandbyLost:
+	case d.Sync != rds.Async && status != nil && (status.StandbyLost || p.serves(primary) && p.isOff(standby)):
 		if d.Sync == rds.InSync {
 			p.event(d.ARN(), "availability", 0, "The standby does not answer. Commits continue without it, and there is "+
 				"no failover until it has caught up.")

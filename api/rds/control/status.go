@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"eucad/api/rds/channel"
 	"eucad/store/cloud"
@@ -182,6 +183,11 @@ func (p *pass) noteProgress() {
 		}
 		p.event(d.ARN(), "failover", number, "Failover completed")
 		p.again(0)
+	}
+	if source := d.Source; source != nil && source.Until.IsZero() {
+		p.event(d.ARN(), "restoration", 43, "Restored from the snapshot %s", p.source.Name)
+	} else if source != nil {
+		p.event(d.ARN(), "restoration", 19, "Restored from %s to %s", p.source.Source, source.Until.Format(time.RFC3339Nano))
 	}
 	if d.Password != nil && d.Initialized {
 		p.event(d.ARN(), "configuration change", 16, "Reset master credentials")
