@@ -73,11 +73,14 @@ func (p *pair) restartFrontEnd() {
 
 // fillPool leaves the volumes' file system without space for a while.
 func (p *pair) fillPool() {
-	filler := filepath.Join(p.h.dir, "volumes/filler")
-	p.h.ok("sh", "-c", `fallocate -l "$(df -B1 --output=avail "${1%/*}" | tail -1)" "$1"`, "sh", filler)
+	pool := filepath.Join(p.h.dir, "volumes")
+	p.eventually("the pool is as large as its content", func() error {
+		_, err := p.h.try("sh", "-c", `mount -o remount,size=$(($(df --output=used "$1" | tail -1) + 64))k "$1"`, "sh", pool)
+		return err
+	})
 	p.sqlInBackground("CREATE TABLE large" + strconv.Itoa(p.random.IntN(1e6)) + " AS SELECT * FROM history")
 	time.Sleep(2 * beyondLease)
-	p.h.ok("rm", filler)
+	p.h.ok("mount", "-o", "remount,size=6g", pool)
 }
 
 func (d *database) sqlInBackground(statement string) {

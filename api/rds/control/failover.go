@@ -82,6 +82,8 @@ func (p *pass) reasonToFailOver(primary, standby *rds.Server) string {
 		p.again(busyEvery)
 	}
 	switch {
+	case p.isOff(primary) && primary.Stopping.IsZero() && primary.Serving:
+		return "the primary's guest has stopped"
 	case status != nil && status.Phase == channel.Failing && p.elapsed(p.seen[primary.ID].phaseSince) > failingTime:
 		return "the primary's engine does not start"
 	case status != nil && status.Hangs:
