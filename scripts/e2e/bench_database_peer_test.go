@@ -15,7 +15,6 @@ import (
 
 	"eucad/api/rds/rdstest"
 	"eucad/hyper/control"
-	"eucad/scripts/tier"
 )
 
 const (
@@ -34,7 +33,6 @@ type databaseBench struct {
 }
 
 func newDatabaseBench(b *testing.B, engine string) *databaseBench {
-	tier.Require(b, tier.Databases)
 	postgres, mysql := packFile(b, "postgres"+benchPostgres), packFile(b, enginePacks["mysql"])
 	c, h := newDatabaseHost(b, engine, "--cpu-overcommit", "8") // five guests must fit on two cores
 	c.operate("pack", "import", postgres)

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"eucad/scripts/tier"
 )
 
 // The table filler has a row of noise on each page. It is never vacuumed, and only every 64th page is read: with
@@ -51,6 +53,7 @@ func (c benchClient) takeOrders(mib int) (before time.Time, digest string) {
 // table. eucad makes a new instance. pgBackRest restores from a second volume, in a guest that already runs.
 // EUCAD_RESTORE_MIB sets another size.
 func BenchmarkDatabaseRestore(b *testing.B) {
+	tier.Require(b, tier.Databases)
 	mib, err := strconv.Atoi(cmp.Or(os.Getenv("EUCAD_RESTORE_MIB"), "2048"))
 	if err != nil {
 		b.Fatal(err)

@@ -14,11 +14,13 @@ import (
 	"time"
 
 	"eucad/api/rds/rdstest"
+	"eucad/scripts/tier"
 )
 
 // BenchmarkDatabaseStart compares the time from a call until MySQL answers. The peer's call is RunInstances, and its
 // image already has the software.
 func BenchmarkDatabaseStart(b *testing.B) {
+	tier.Require(b, tier.Databases)
 	d := newDatabaseBench(b, "mysql")
 	d.terminate(d.bootPeer().id) // the node has the image, as it has the packs
 	const query = "SELECT concat_ws(' ', version(), database(), @@innodb_buffer_pool_size, @@log_bin)"
@@ -117,6 +119,7 @@ func (c *patroniCluster) failOver() time.Duration {
 
 // BenchmarkDatabaseFailover kills the primary's QEMU, in turns on a Multi-AZ instance and under Patroni.
 func BenchmarkDatabaseFailover(b *testing.B) {
+	tier.Require(b, tier.Databases)
 	d := newDatabaseBench(b, "postgres")
 	shop, patroni := d.createPostgres("shop", "--multi-az"), d.newPatroniCluster()
 	sameAnswer(clientOf(shop), patroni.primary.Load().benchClient, postgresSetup)
@@ -163,6 +166,7 @@ var pgbenchReport = regexp.MustCompile(`(?s)actually processed: (\d+).*tps = ([\
 
 // BenchmarkDatabaseRate runs pgbench's default transaction in turns. The peer archives its log with pgBackRest.
 func BenchmarkDatabaseRate(b *testing.B) {
+	tier.Require(b, tier.Databases)
 	d := newDatabaseBench(b, "postgres")
 	shop, p := d.createPostgres("shop"), d.bootPeer()
 	p.call("start_postgres; start_backups")

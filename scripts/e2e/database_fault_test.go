@@ -115,7 +115,8 @@ func TestDatabaseFaults(t *testing.T) {
 	tier.Require(t, tier.Databases)
 	forEachEngine(t, func(t *testing.T, engine string) {
 		h := newMachine(t, "--role", "all", "--zones", "2")
-		h.ok("sh", "-ec", `mkdir -p -m 0711 "$1" "$1/volumes"; mount -t tmpfs -o size=6g,mode=700 pool "$1/volumes"`, "sh", h.dir)
+		h.ok("sh", "-ec", `mkdir -p -m 0711 "$1" "$1/volumes"; mount -t tmpfs -o size=6g,mode=700 pool "$1/volumes"`,
+			"sh", h.dir)
 		h.start()
 		h.credentials("--dir", h.dir)
 		h.tells("in service", "node", "list", "--dir", h.dir)

@@ -54,7 +54,8 @@ func TestDatabaseRestoresToASecond(t *testing.T) {
 		}
 		const skew = 200 * time.Millisecond // of the guest's clock
 		for _, commit := range history.Commits() {
-			if has := rows[commit.N]; !has && commit.End.Before(target.Add(-skew)) || has && commit.Start.After(target.Add(skew)) {
+			has := rows[commit.N]
+			if !has && commit.End.Before(target.Add(-skew)) || has && commit.Start.After(target.Add(skew)) {
 				t.Fatalf("the commit that began %s after the time is restored: %t", commit.Start.Sub(target), has)
 			}
 		}

@@ -85,7 +85,9 @@ func TestWebServiceWithDatabase(t *testing.T) {
 	})
 
 	secret := h.text("rds describe-db-instances --query DBInstances[0].MasterUserSecret.SecretArn")
-	password := func() string { return h.text("secretsmanager get-secret-value --query SecretString --secret-id", secret) }
+	password := func() string {
+		return h.text("secretsmanager get-secret-value --query SecretString --secret-id", secret)
+	}
 	first := password()
 	for _, call := range []string{"reboot-db-instance", "modify-db-instance --rotate-master-user-password " +
 		"--apply-immediately"} {

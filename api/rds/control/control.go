@@ -1,8 +1,8 @@
 // Package control runs the front end's side of each database: its guests, failovers, backups and maintenance.
 //
-// Each database has a controller (controller.go). One pass of it is a transaction that compares the row with the guests'
-// rows and with what their supervisors have reported (pass.go). It then tells each supervisor its complete desired
-// state, through a session (session.go). Only the archive of the log bypasses the store (archive.go).
+// Each database has a controller (controller.go). One pass of it is a transaction that compares the row with the
+// guests' rows and with what their supervisors have reported (pass.go). It then tells each supervisor its complete
+// desired state, through a session (session.go). Only the archive of the log bypasses the store (archive.go).
 //
 // Package server says why a failover is safe.
 package control

@@ -111,7 +111,8 @@ func (p *pass) promote(s *rds.Server, why string) {
 		if d.Cluster != nil {
 			number, d.Cluster.Status = 73, rds.FailingOver
 		}
-		p.event(d.ARN(), "failover", number, "Failover to %s in %s started, because %s.", d.Member(s.Member).Name, s.Zone, why)
+		p.event(d.ARN(), "failover", number, "Failover to %s in %s started, because %s.",
+			d.Member(s.Member).Name, s.Zone, why)
 		d.Member(s.Member).Status = rds.Rebooting
 		d.FailingOver = true
 	}

@@ -32,7 +32,8 @@ type span struct {
 	rds.Chain
 }
 
-// usableFrom returns the first time to which a snapshot leads. By its guest's clock, it may have later commits than Taken.
+// usableFrom returns the first time to which a snapshot leads. By its guest's clock, it may have later commits than
+// Taken.
 func usableFrom(s *rds.Snapshot) time.Time { return s.Taken.Add(2 * maxSkew) }
 
 func isBase(s *rds.Snapshot) bool { return s.Chain != "" && !s.Taken.IsZero() && s.Failure == "" }

@@ -23,7 +23,8 @@ const (
 // A History is what clients have seen of a database under faults.
 //
 // Writers commit numbers, and look the primary up again after each error, as an application does. Besides, each address
-// that has ever been the primary's is asked again and again whether it takes writes, in a way that waits for no standby.
+// that has ever been the primary's is asked again and again whether it takes writes, in a way that waits for no
+// standby.
 type History struct {
 	login   Login
 	resolve Resolver

@@ -105,7 +105,8 @@ func failOver(t *testing.T, name, pack string, withLease bool) error {
 	copied := enginetest.Snapshot(t, a.Host)
 	b := startNode(t, copied, login.IsMySQL(), a.desired)
 	d := &b.desired
-	d.Server, d.Role, d.Replicas, d.Source, d.Acknowledge, d.Partner = "b", channel.Replica, nil, a.address(), true, a.Listen
+	d.Server, d.Role, d.Replicas = "b", channel.Replica, nil
+	d.Source, d.Acknowledge, d.Partner = a.address(), true, a.Listen
 	b.send()
 	a.desired.Partner, a.desired.Standby, a.desired.Term = b.Listen, "b", 1
 	a.send()

@@ -131,7 +131,8 @@ func (s *Server) start(ctx context.Context, d *channel.Desired) error {
 		if !s.lease.await(ctx) {
 			return errNoLease
 		}
-		if err := s.withParameters(ctx, d, func(with engine.Settings) error { return s.Engine.Start(ctx, with) }); err != nil {
+		err := s.withParameters(ctx, d, func(with engine.Settings) error { return s.Engine.Start(ctx, with) })
+		if err != nil {
 			return fmt.Errorf("start the engine: %w", err)
 		}
 	}

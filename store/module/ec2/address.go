@@ -146,7 +146,7 @@ func GivePublic(ctx context.Context, tx store.Tx, n *cloud.Interface, ofCloud ne
 	return Addresses.Add(ctx, tx, cloud.NewAutoAddress(n, r, ip))
 }
 
-// SetWantsPublic stores whether an interface gets a public address by itself, and takes back one that it no longer wants.
+// SetWantsPublic stores whether an interface gets a public address by itself, and takes back an unwanted one.
 func SetWantsPublic(ctx context.Context, tx store.Tx, n *cloud.Interface, wants bool) error {
 	n.WantsPublic = wants
 	if err := Interfaces.Put(ctx, tx, *n); err != nil || wants {

@@ -26,7 +26,7 @@ func Register(mux *http.ServeMux, h engine.Host, state func() engine.State) {
 	handle(mux, SamplePath, func(struct{}) (Sample, error) {
 		s, err := load.sample()
 		now := state()
-		s.Connections, s.Replica, s.Streaming, s.Lag = now.Connections, now.Replica, now.Streaming, now.Lag
+		s.Connections, s.Streaming, s.Lag = now.Connections, now.Streaming, now.Lag
 		s.Files = logs.list()
 		return s, err
 	})
