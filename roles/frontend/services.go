@@ -1,6 +1,9 @@
 package frontend
 
 import (
+	"crypto/tls"
+	"time"
+
 	"eucad/api/acm"
 	"eucad/api/autoscaling"
 	"eucad/api/cloudformation"
@@ -23,6 +26,8 @@ import (
 	"eucad/api/quotas"
 	"eucad/api/rbin"
 	"eucad/api/rds"
+	"eucad/api/rds/control"
+	"eucad/api/rds/monitor"
 	"eucad/api/route53"
 	"eucad/api/s3"
 	"eucad/api/secretsmanager"
@@ -35,6 +40,8 @@ import (
 	"eucad/roles/frontend/deliver"
 	"eucad/roles/frontend/meter"
 	"eucad/roles/loop"
+	"eucad/roles/peer"
+	"eucad/store/cloud/authority"
 )
 
 // newServices is the only list of services. Routing, background loops, the deletion of accounts
@@ -78,6 +85,21 @@ func (f *FrontEnd) newServices(env *action.Env, ec2Loops []service.Loop, outside
 		cost.New(d, f.Books.Prices, service.Loop{Name: "usage", Every: meter.BookEvery, Do: f.Books.Pass}),
 	}
 	return append(all, tagging.New(d, all))
+}
+
+func (f *FrontEnd) newRDS() *control.Manager {
+	return control.New(control.Options{DB: f.db, Guests: f.functions.guests, Objects: f.objects.Store,
+		Certify: func(ca authority.State, names []string, lifetime time.Duration) (*tls.Certificate, error) {
+			return peer.FixedCA(ca).Server(names, lifetime)
+		}})
+}
+
+func (f *FrontEnd) newRDSMonitor() *monitor.Monitor {
+	m := &monitor.Monitor{Deps: f.deps, Series: f.Series, Guest: f.rds.Guest}
+	if f.opt.Development.Databases != nil {
+		m.Guest = f.opt.Development.Databases
+	}
+	return m
 }
 
 // Services returns the services that the front end serves.

@@ -11,6 +11,8 @@ func TestDataIsDeletedThroughTheBin(t *testing.T) {
 	t.Parallel()
 	destroys := regexp.MustCompile(`\b(Volumes|Snapshots|Images)\.Delete\(ctx, \w*\.?[tT]x|[^=!]= cloud\.VolumeDeleting`)
 	allowed := map[string]string{
+		"api/serviceguest/volume.go":        "RDS deletes its own seeds and expired backups for good",
+		"store/module/rds/snapshot.go":      "its Snapshots are RDS's rows, and the caller ends their disk",
 		"roles/frontend/control/volume.go":  "the node has deleted the data",
 		"roles/frontend/storage/storage.go": "the volume server has deleted the data",
 		"roles/replay/guest.go":             "it stands in for the volume server",

@@ -22,7 +22,9 @@ var harmlessLoops = map[string]string{
 	"api/cost":   "it books usage",
 	"api/ec2":    "it collects the loops of its families",
 	"api/events": "it only emits events",
+	"api/rds":    "it has only the loop of its monitor",
 
+	"api/rds/monitor":       "it reads metrics and exports logs",
 	"roles/frontend":        "it collects the loops of its parts",
 	"roles/frontend/runner": "it runs the loops of others",
 }

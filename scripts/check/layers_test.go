@@ -134,7 +134,8 @@ func TestBackgroundWorkHasAnOrigin(t *testing.T) {
 	c := load(t)
 	c.eachUse(func(user string, id *ast.Ident, o types.Object, owner string) {
 		ownAccounts := user == "roles/replay" || user == "roles/frontend/selfcheck" // which have no credentials
-		exempt := user == owner || ownAccounts || strings.HasSuffix(user, "test")
+		linkedRole := user == "api/rds/monitor"                                     // which nobody has passed
+		exempt := user == owner || ownAccounts || linkedRole || strings.HasSuffix(user, "test")
 		if owner == "api/service" && o.Name() == "As" && !exempt {
 			t.Errorf("%s: use service.AsRequester or AsRole, with the origin of the work", c.place(id.Pos()))
 		}

@@ -23,6 +23,8 @@ const (
 	authorize   = "ec2:AuthorizeSecurityGroupIngress"
 	clientInput = "client"
 	groupInput  = "GroupId"
+
+	duplicateRule = "InvalidPermission.Duplicate"
 )
 
 // clients lists the rules that open d's port.
@@ -213,7 +215,7 @@ func connect(r *page.Request) (page.Outcome, error) {
 		return page.Outcome{}, page.InField(clientInput, err)
 	}
 	err = r.Exec(&ec2.AuthorizeSecurityGroupIngressInput{GroupId: &group, IpPermissions: []ec2.IpPermission{rule}})
-	if cloud.FaultCode(err) == "InvalidPermission.Duplicate" {
+	if cloud.FaultCode(err) == duplicateRule {
 		return page.Done(d.link().URL, "The client could already connect."), nil
 	}
 	return page.Done(d.link().URL, "The client can now connect to %s.", d.name), err

@@ -15,7 +15,10 @@ import (
 	"eucad/store/cloud"
 )
 
-const subnetsInput = "DBSubnetGroupName"
+const (
+	subnetsInput = "DBSubnetGroupName"
+	subnetsExist = "DBSubnetGroupAlreadyExists"
+)
 
 // sharedSubnets names the subnet group that the console creates in a VPC. Later databases use it too.
 func sharedSubnets(vpc string) string { return "console-" + vpc }
@@ -112,7 +115,7 @@ func createSubnets(r *page.Request, vpc string) (*string, error) {
 	err = r.Exec(&wire.CreateDBSubnetGroupInput{DBSubnetGroupName: name, SubnetIds: slices.Clone(subnets.Values),
 		DBSubnetGroupDescription: new("Created by the console")})
 	switch {
-	case cloud.FaultCode(err) == "DBSubnetGroupAlreadyExists": // since the form was shown
+	case cloud.FaultCode(err) == subnetsExist: // since the form was shown
 		return name, nil
 	case err == nil:
 		r.OnFailure(ui.Text("The subnet group "+*name), func() error {

@@ -12,8 +12,8 @@ import (
 // connectionKeys are what an attachment adds to a secret's value.
 const connectionKeys = "engine host port dbname dbInstanceIdentifier dbClusterIdentifier"
 
-// notAnObject is the error of readObject for a value that has no keys.
-const notAnObject = "InvalidSecretValue"
+// notAnObject is the error of readObject for a value that has no keys. Secrets Manager has no such code.
+const notAnObject = "InvalidParameterValue"
 
 // attachmentType has the ARN of its secret as its physical ID.
 func attachmentType() *resource.Type {
