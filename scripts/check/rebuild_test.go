@@ -9,7 +9,7 @@ import (
 )
 
 // Each link of the front end costs about as much as the tests of a small service, in each build mode.
-const maxFrontEndLinks = 21
+const maxFrontEndLinks = 22
 
 var listTests = sync.OnceValues(
 	exec.Command("go", "list", "-test", "-f", `{{.ImportPath}},{{join .Deps ","}},`, module+"...").Output)

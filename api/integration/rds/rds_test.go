@@ -1,4 +1,5 @@
-// Package rds tests the actions of RDS in a simulated cloud, whose databases have states and backups but no engine.
+// Package rds tests RDS's actions, and how its databases are watched, maintained and restored, in a simulated cloud.
+// The databases have states and backups but no engine.
 package rds
 
 import (
@@ -35,21 +36,31 @@ const (
 	tagged   = " Tags.Tag.1.Key=team Tags.Tag.1.Value=blue"
 )
 
-// A site is a cloud in virtual time, with a host in each of two zones.
+// A site is a cloud in virtual time.
 type site struct {
 	*servicetest.Site
 	t      *testing.T
 	config config.Config
 }
 
+// inSite runs a test in a site with a host in each of two zones.
 func inSite(t *testing.T, test func(*site)) {
 	t.Parallel()
+	zones := []string{"test-1a", "test-1b"}
+	var hosts []sim.HostOptions
+	for _, zone := range zones {
+		hosts = append(hosts, sim.HostOptions{Node: sim.Node("node-"+zone, zone,
+			cloud.Capacity{CPUs: 16, MemoryMiB: 16 << 10, DiskGiB: 100}, config.Default().Overcommit)})
+	}
+	runSite(t, hosts, test, func(o *sim.Options) { o.Zones = zones })
+}
+
+func runSite(t *testing.T, hosts []sim.HostOptions, test func(*site), change ...func(*sim.Options)) {
 	synctest.Test(t, func(t *testing.T) {
-		s, zones := &site{t: t}, []string{"test-1a", "test-1b"}
-		s.Site = servicetest.New(t, func(o *sim.Options) { o.Zones, s.config = zones, o.Config })
-		for _, zone := range zones {
-			_, err := s.AddHosts(t.Context(), sim.HostOptions{Node: sim.Node("node-"+zone, zone,
-				cloud.Capacity{CPUs: 16, MemoryMiB: 16 << 10, DiskGiB: 100}, config.Default().Overcommit)})
+		s := &site{t: t}
+		s.Site = servicetest.New(t, append(change, func(o *sim.Options) { s.config = o.Config })...)
+		for _, host := range hosts {
+			_, err := s.AddHosts(t.Context(), host)
 			s.Must(err)
 		}
 		test(s)

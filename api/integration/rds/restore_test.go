@@ -1,4 +1,4 @@
-package rdsoperator
+package rds
 
 import (
 	"context"
@@ -22,28 +22,28 @@ const deleteShop = "DeleteDBInstance DBInstanceIdentifier=shop SkipFinalSnapshot
 func (s *site) wantRestorable(arn, volume string) {
 	s.t.Helper()
 	name := fmt.Sprint("copy", time.Now().Unix())
-	s.change("RestoreDBInstanceFromDBSnapshot DBInstanceClass=db.t3.micro DBSnapshotIdentifier=" + arn +
+	s.apply("RestoreDBInstanceFromDBSnapshot DBInstanceClass=db.t3.micro DBSnapshotIdentifier=" + arn +
 		" DBInstanceIdentifier=" + name)
 	d := s.available(name)
 	disk := find(s, ec2.Snapshots, find(s, ec2.Volumes, d.Server(d.Primary).Volume).SnapshotID)
-	if disk.VolumeID != volume || disk.Recycled != nil || ec2.IsBackupSnapshot(&disk) || d.MasterUser != "boss" {
+	if disk.VolumeID != volume || disk.Recycled != nil || ec2.IsBackupSnapshot(&disk) || d.MasterUser != "app" {
 		s.t.Errorf("%s has the user %s and the data of %+v, want that of %s", name, d.MasterUser, disk, volume)
 	}
 }
 
 func (s *site) takeSnapshot(name string) rds.Snapshot {
 	s.t.Helper()
-	s.change("CreateDBSnapshot DBInstanceIdentifier=shop DBSnapshotIdentifier=" + name)
+	s.apply("CreateDBSnapshot DBInstanceIdentifier=shop DBSnapshotIdentifier=" + name)
 	return find(s, rds.Snapshots, rds.ARN("test-1", s.Root.Account, rds.TypeSnapshot, name))
 }
 
 func TestRecoverFromTheBin(t *testing.T) {
-	inSite(t, func(s *site) {
+	inOperatorSite(t, func(s *site) {
 		d := s.create("shop", "MultiAZ=true StorageEncrypted=true")
 		volume, replica, snapshot := d.Server(d.Primary).Volume, d.Server(d.Standby).Volume, s.takeSnapshot("friday")
 		s.eucad("rds recover "+volume, "error: .*in use by "+d.ARN())
 		s.call("DeleteDBSnapshot DBSnapshotIdentifier=friday").OK()
-		s.change(deleteShop)
+		s.apply(deleteShop)
 		s.eucad("recycle-bin list", "^"+volume+" +first .* rds/shop$", "^"+snapshot.Disk+" +first .* rds/friday$",
 			"^"+replica+` .* rds/shop \(replica\)$`)
 		s.eucad("rds recover "+replica, "error: .*not a volume or a snapshot of a database's primary")
@@ -59,9 +59,8 @@ func TestRecoverFromTheBin(t *testing.T) {
 }
 
 func inRestoreSite(t *testing.T, test func(*site)) {
-	tier.Require(t, tier.Recovery)
 	storetest.SQLiteOnly(t, "it restores the store's file")
-	inSite(t, test)
+	inOperatorSite(t, test)
 }
 
 func (s *site) backUp() string {
@@ -72,6 +71,7 @@ func (s *site) backUp() string {
 var recovered = regexp.MustCompile(`arn:[\w:-]*-recovered-[0-9a-f]+`)
 
 func TestRestoreDeleted(t *testing.T) {
+	tier.Require(t, tier.Recovery)
 	inRestoreSite(t, func(s *site) {
 		d := s.create("shop", "StorageEncrypted=true")
 		volume, snapshot, saved := d.Server(d.Primary).Volume, s.takeSnapshot("friday"), s.backUp()
@@ -86,7 +86,7 @@ func TestRestoreDeleted(t *testing.T) {
 			s.eucad("recycle-bin purge --yes --all")
 			time.Sleep(time.Minute)
 		}
-		s.change(deleteShop)
+		s.apply(deleteShop)
 		forget("friday")
 
 		s.eucad("restore --db-snapshot friday "+saved, "Restored the db snapshot "+snapshot.ARN)
@@ -122,10 +122,11 @@ func (s *site) rewind(saved string) string {
 }
 
 func TestRewindKeepsTheNewerPrimary(t *testing.T) {
+	tier.Require(t, tier.Recovery)
 	inRestoreSite(t, func(s *site) {
 		before, saved := s.create("shop", "MultiAZ=true"), s.backUp()
 		for range 2 {
-			s.change("RebootDBInstance DBInstanceIdentifier=shop ForceFailover=true")
+			s.apply("RebootDBInstance DBInstanceIdentifier=shop ForceFailover=true")
 			time.Sleep(2 * time.Minute)
 		}
 		later := s.available("shop")
@@ -145,11 +146,12 @@ func TestRewindKeepsTheNewerPrimary(t *testing.T) {
 }
 
 func TestRewindKeepsAPromotion(t *testing.T) {
+	tier.Require(t, tier.Recovery)
 	inRestoreSite(t, func(s *site) {
 		s.create("shop", "")
-		s.change("CreateDBInstanceReadReplica SourceDBInstanceIdentifier=shop DBInstanceIdentifier=copy")
+		s.apply("CreateDBInstanceReadReplica SourceDBInstanceIdentifier=shop DBInstanceIdentifier=copy")
 		saved := s.backUp()
-		s.change("PromoteReadReplica DBInstanceIdentifier=copy")
+		s.apply("PromoteReadReplica DBInstanceIdentifier=copy")
 		later := s.available("copy")
 		s.rewind(saved)
 		if d := s.available("copy"); d.ID != later.ID || d.Primary != later.Primary || d.Epoch < later.Epoch {
@@ -159,6 +161,7 @@ func TestRewindKeepsAPromotion(t *testing.T) {
 }
 
 func TestAdoptANewerDatabase(t *testing.T) {
+	tier.Require(t, tier.Recovery)
 	inRestoreSite(t, func(s *site) {
 		saved := s.backUp() // it has no companion either
 		d := s.create("shop", "")
@@ -171,6 +174,7 @@ func TestAdoptANewerDatabase(t *testing.T) {
 }
 
 func TestCheckNamesDatabases(t *testing.T) {
+	tier.Require(t, tier.Recovery)
 	inRestoreSite(t, func(s *site) {
 		d, snapshot := s.create("shop", ""), s.takeSnapshot("friday")
 		s.eucad("check", "!archived log")

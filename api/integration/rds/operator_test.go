@@ -1,4 +1,4 @@
-package rdsoperator
+package rds
 
 import (
 	"archive/tar"
@@ -20,7 +20,7 @@ import (
 )
 
 func TestOperator(t *testing.T) {
-	inSite(t, func(s *site) {
+	inOperatorSite(t, func(s *site) {
 		d := s.create("shop", "MultiAZ=true")
 		primary, standby, volume := s.guest(d, d.Primary), s.guest(d, d.Standby), d.Server(d.Primary).Volume
 		s.eucad("status", "^Instances +none", "^Service guests +2 running", "error: exit status 1") // it has no backup
@@ -68,12 +68,12 @@ func TestOperator(t *testing.T) {
 }
 
 func TestFindings(t *testing.T) {
-	inSite(t, func(s *site) {
+	inOperatorSite(t, func(s *site) {
 		d := s.create("shop", "")
 		for _, node := range []string{"a", "b", "c"} {
 			s.eucad("node cordon " + node)
 		}
-		s.change("ModifyDBInstance DBInstanceIdentifier=shop MultiAZ=true ApplyImmediately=true")
+		s.apply("ModifyDBInstance DBInstanceIdentifier=shop MultiAZ=true ApplyImmediately=true")
 		s.wantFindings("the database "+d.ARN()+".*The standby cannot start", "!no standby in sync")
 		s.eucad("explain shop", "so it cannot fail over", "The standby cannot start", `\(replica\): no guest`)
 		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
@@ -130,7 +130,7 @@ func testPacks(s *site, d rds.Database) {
 func TestDamagedRowStopsNoOtherDatabase(t *testing.T) {
 	tier.Require(t, tier.Recovery)
 	g := newGuest(t)
-	inSite(t, func(s *site) {
+	inOperatorSite(t, func(s *site) {
 		run := func(statement string, args ...any) {
 			s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
 				return tx.Exec(ctx, statement, args...)

@@ -1,5 +1,4 @@
-// Package rdsoperator tests how RDS's databases are watched, maintained and restored, in a simulated cloud.
-package rdsoperator
+package rds
 
 import (
 	"context"
@@ -8,28 +7,17 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"eucad/api/admin"
-	"eucad/api/service/servicetest"
 	"eucad/roles/command"
-	"eucad/roles/config"
 	"eucad/roles/host"
 	"eucad/roles/sim"
 	"eucad/store"
 	"eucad/store/cloud"
 	"eucad/store/module/ec2"
 	"eucad/store/module/rds"
-	"eucad/store/schema"
 )
-
-// A site is a cloud in virtual time, with the nodes a, b and c.
-type site struct {
-	*servicetest.Site
-	t      *testing.T
-	config config.Config
-}
 
 var program = command.Program{Backup: host.Backup, Restore: host.Restore, Check: host.Check,
 	CheckContent: host.CheckContent}
@@ -37,61 +25,37 @@ var program = command.Program{Backup: host.Backup, Restore: host.Restore, Check:
 // oneSite keeps tests from running at once, because command lines share their flags.
 var oneSite sync.Mutex
 
-func inSite(t *testing.T, test func(*site), change ...func(*sim.Options)) {
+// inOperatorSite runs a test of command lines in a site with the nodes a, b and c.
+func inOperatorSite(t *testing.T, test func(*site), change ...func(*sim.Options)) {
 	oneSite.Lock()
 	defer oneSite.Unlock()
-	synctest.Test(t, func(t *testing.T) {
-		s := &site{t: t}
-		s.Site = servicetest.New(t, append(change, func(o *sim.Options) { s.config, o.Lossy = o.Config, true })...)
-		for _, name := range []string{"a", "b", "c"} {
-			_, err := s.AddHosts(t.Context(), sim.HostOptions{Node: sim.Node(name, "test-1a",
-				cloud.Capacity{CPUs: 8, MemoryMiB: 1 << 16, DiskGiB: 100}, cloud.Overcommit{CPU: 1, Memory: 1, Disk: 1})})
-			s.Must(err)
-		}
-		test(s)
-		if s.config.Database == "" {
-			if problems, err := schema.Check(t.Context(), s.StoreFile()); err != nil || len(problems) > 0 {
-				t.Errorf("eucad check: %v, %v", problems, err)
-			}
-		}
-	})
+	var hosts []sim.HostOptions
+	for _, name := range []string{"a", "b", "c"} {
+		hosts = append(hosts, sim.HostOptions{Node: sim.Node(name, "test-1a",
+			cloud.Capacity{CPUs: 8, MemoryMiB: 1 << 16, DiskGiB: 100}, cloud.Overcommit{CPU: 1, Memory: 1, Disk: 1})})
+	}
+	runSite(t, hosts, test, append(change, func(o *sim.Options) { o.Lossy = true })...)
 }
 
-// call takes an action of RDS and its parameters, such as "StopDBInstance DBInstanceIdentifier=shop".
-func (s *site) call(line string) *servicetest.Response {
-	action, parameters, _ := strings.Cut(line, " ")
-	return s.Root.Query("rds:"+action, strings.Fields(strings.ReplaceAll(parameters, "=", " "))...)
-}
-
-// change is call, and lets the controller do its work.
-func (s *site) change(line string) {
+// apply is call, and lets the controller do its work.
+func (s *site) apply(line string) {
 	s.t.Helper()
 	s.call(line).OK()
 	time.Sleep(30 * time.Second)
 }
 
-const login = " MasterUsername=boss MasterUserPassword=correct-horse "
-
 func (s *site) create(name, more string) rds.Database {
 	s.t.Helper()
-	s.change("CreateDBInstance Engine=postgres EngineVersion=17 DBInstanceClass=db.t3.micro AllocatedStorage=20 " +
-		"DBInstanceIdentifier=" + name + login + more)
+	s.apply("CreateDBInstance Engine=postgres EngineVersion=17 DBInstanceClass=db.t3.micro AllocatedStorage=20 " +
+		"DBInstanceIdentifier=" + name + login + " " + more)
 	return s.available(name)
 }
 
 // available returns the database of an instance, which must have that status.
-func (s *site) available(name string) (d rds.Database) {
+func (s *site) available(name string) rds.Database {
 	s.t.Helper()
-	arn := s.call("DescribeDBInstances DBInstanceIdentifier=" + name).OK("<DBInstanceStatus>available<").
-		Field("DBInstanceArn")
-	s.Must(s.Read(s.t.Context(), func(ctx context.Context, rx store.Rx) error {
-		row, err := rds.Instances.Get(ctx, rx, s.Root.Account, arn)
-		if err == nil {
-			d, _, err = rds.Databases.Find(ctx, rx, row.Database)
-		}
-		return err
-	}))
-	return d
+	s.ok("DescribeDBInstances DBInstanceIdentifier="+name, "DBInstanceStatus=available")
+	return s.database(name)
 }
 
 func find[T any](s *site, table *store.Table[T], id string) (row T) {

@@ -1,4 +1,4 @@
-package rdsoperator
+package rds
 
 import (
 	"encoding/json"
@@ -80,7 +80,7 @@ const exportLogs = "EnableCloudwatchLogsExports.member.1=postgresql"
 
 func TestMetricsAndLogs(t *testing.T) {
 	g := newGuest(t)
-	inSite(t, func(s *site) {
+	inOperatorSite(t, func(s *site) {
 		const group, shop = "/aws/rds/instance/shop/postgresql", "DBInstanceIdentifier=shop "
 		s.create("shop", exportLogs)
 		g.write(s, "first", "second\n\tcontinued")
@@ -109,7 +109,7 @@ func TestMetricsAndLogs(t *testing.T) {
 		s.call("DownloadDBLogFilePortion LogFileName=../data/key " + shop).Fails("DBLogFileNotFoundFault")
 		s.Other.Query("rds:DescribeDBLogFiles", "DBInstanceIdentifier", "shop").Fails("DBInstanceNotFound")
 
-		s.change("CreateDBInstanceReadReplica SourceDBInstanceIdentifier=shop DBInstanceIdentifier=copy")
+		s.apply("CreateDBInstanceReadReplica SourceDBInstanceIdentifier=shop DBInstanceIdentifier=copy")
 		time.Sleep(time.Minute)
 		s.Root.ExpectMetric("2", "Maximum", "AWS/RDS", "ReplicaLag", "DBInstanceIdentifier", "copy")
 
@@ -127,14 +127,14 @@ func TestMetricsAndLogs(t *testing.T) {
 func TestClusterMetricsAndLogs(t *testing.T) {
 	tier.Require(t, tier.Recovery)
 	g := newGuest(t)
-	inSite(t, func(s *site) {
+	inOperatorSite(t, func(s *site) {
 		const cluster = " Engine=aurora-postgresql DBClusterIdentifier=shop "
-		s.change("CreateDBCluster" + cluster + login + exportLogs)
-		s.change("CreateDBInstance DBInstanceClass=db.t3.medium DBInstanceIdentifier=one" + cluster)
+		s.apply("CreateDBCluster" + cluster + login + exportLogs)
+		s.apply("CreateDBInstance DBInstanceClass=db.t3.medium DBInstanceIdentifier=one" + cluster)
 		g.write(s, "first")
 		time.Sleep(time.Minute)
 		s.wantEvents("/aws/rds/cluster/shop/postgresql", "one", "first")
-		s.change("CreateDBInstance DBInstanceClass=db.t3.medium DBInstanceIdentifier=two" + cluster)
+		s.apply("CreateDBInstance DBInstanceClass=db.t3.medium DBInstanceIdentifier=two" + cluster)
 		time.Sleep(time.Minute)
 		s.Root.ExpectMetric("2000", "Maximum", "AWS/RDS", "AuroraReplicaLag", "DBClusterIdentifier", "shop",
 			"Role", "READER")
