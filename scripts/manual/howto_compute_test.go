@@ -12,6 +12,10 @@ var computeHowTos = []howTo{
 	{page: "docs/use/aws-names.md", before: preparedShell, after: "aws ec2 describe-tags", want: `aws-names.*regional`},
 	{page: "docs/use/functions.md", before: preparedShell, after: "aws lambda list-functions --query 'length(Functions)'",
 		want: `Active\n0\n$`},
+	{page: "docs/use/databases.md", before: preparedShell + "; hasten_rds_waiters",
+		after: "aws rds describe-events --query 'Events[].Message'; " +
+			"aws rds describe-db-instances --query 'length(DBInstances)'",
+		want: `DB instance created.*DB instance deleted.*\n0\n$`},
 	{page: "docs/use/scheduled-snapshots.md", before: preparedShell, want: `snap-\w+\tcompleted\t`},
 	{page: "docs/use/recycle-bin.md", before: preparedShell,
 		want: `vol-.*safety net.*\tcompleted\tprecious\n.*7d, for all deletions.*3d, for`},

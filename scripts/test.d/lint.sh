@@ -19,9 +19,10 @@ lint_shell() {
 		scripts/package.d/container.sh store/base/distro/distro.sh scripts/image/kernel.sh \
 		scripts/e2e/testdata/fresh-debian hyper/guestsetup/guest.sh \
 		scripts/lab.d/{ha.sh,grow.sh,freeze.sh,slurm,ha/mounts,ha/step,ha/bin/*} scripts/test.d/{*.sh,exec} .ci/run \
-		scripts/image/{tiny,debian,database-peers,host,stock,trixie,installer*} scripts/package.d/p* roles/command/deploy/host.sh \
-		scripts/e2e/testdata/{,stock/}*.sh scripts/model/testdata/cdk.sh roles/command/slurm/*.sh \
-		net/linux/testdata/boot-without-ipv6 docs/examples/*/*.sh scripts/image/{pack,pack.d/*.sh,pack.d/init}
+		scripts/image/{tiny,debian,database-peers,host,stock,trixie,installer*} scripts/package.d/p* \
+		roles/command/deploy/host.sh scripts/e2e/testdata/{,stock/}*.sh scripts/model/testdata/cdk.sh \
+		roles/command/slurm/*.sh net/linux/testdata/boot-without-ipv6 docs/examples/*/*.sh \
+		scripts/image/{pack,pack.d/*.sh,pack.d/init}
 }
 
 lint_python() {

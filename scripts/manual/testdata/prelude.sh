@@ -83,3 +83,15 @@ await_state() {
 }
 
 newest_backup() { find "$1" -name '*.backup' | sort | tail -1; }
+
+# hasten_rds_waiters starts "aws rds wait" only once no database is changing, because it sleeps 30 s between tries.
+hasten_rds_waiters() {
+	# shellcheck disable=SC2317 # the page calls it
+	aws() {
+		while [[ "$1 $2" == 'rds wait' &&
+			$(aws rds describe-db-instances --query 'DBInstances[].DBInstanceStatus') == *ing* ]]; do
+			sleep 0.5
+		done
+		command aws --endpoint-url "${AWS_ENDPOINT_URL:?}" "$@"
+	}
+}
