@@ -141,6 +141,11 @@ func (s *server) describeClusterEndpoints(
 			}
 		}
 	}
-	page, pageErr := service.PageOf(ctx, all, func(e *wire.DBClusterEndpoint) string { return *e.Endpoint })
+	page, pageErr := service.PageOf(ctx, all, func(e *wire.DBClusterEndpoint) string {
+		if *e.EndpointType == "READER" {
+			return *e.DBClusterIdentifier + " reader" // after its writer
+		}
+		return *e.DBClusterIdentifier
+	})
 	return &wire.DescribeDBClusterEndpointsOutput{DBClusterEndpoints: page}, cmp.Or(err, databaseErr, pageErr)
 }
