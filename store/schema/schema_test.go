@@ -180,6 +180,11 @@ func TestReferencesAreWhole(t *testing.T) {
 		"association_target.association_id", "association_target.instance_id"} {
 		excused["ssm_"+column] = "the record of a run may outlive it"
 	}
+	for _, column := range []string{"instance.database_id", "cluster.database_id"} {
+		excused["rds_"+column] = "RDS's invariants look at it"
+	}
+	excused["rds_instance.resource_id"] = "it is the instance's own"
+	excused["rds_snapshot.database_id"] = "a manual snapshot outlives its database"
 	excused["account_use.account_id"] = "it is looked at"
 	for _, m := range Modules() {
 		for _, r := range m.References {

@@ -86,10 +86,17 @@ func TestFindings(t *testing.T) {
 		time.Sleep(time.Minute)
 		s.wantFindings("!the database arn", "!no standby in sync")
 
-		primary := s.guest(d, d.Primary).ID
-		s.eucad("instance stop "+primary, "is stopping")
-		time.Sleep(5 * time.Second)
-		s.eucad("explain shop", primary+" is stopped", "Stopped by the operator")
+		stopPrimary := func(d rds.Database) string {
+			guest := s.guest(d, d.Primary).ID
+			s.eucad("instance stop "+guest, "is stopping")
+			time.Sleep(5 * time.Second)
+			return guest
+		}
+		d = s.available("shop")
+		stopPrimary(d)
+		s.eucad("explain shop", `\(primary\): `+s.guest(d, d.Standby).ID+" is running")
+		alone := stopPrimary(s.create("blog", ""))
+		s.eucad("explain blog", alone+" is stopped", "Stopped by the operator")
 	})
 }
 
