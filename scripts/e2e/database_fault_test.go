@@ -232,6 +232,7 @@ func TestDatabaseOnANewHost(t *testing.T) {
 		group := c.group
 		c = databaseCloudOn(h, engine)
 		c.group = group
+		c.operate("restore", "--confirm", "--yes")
 		d = c.available("shop")
 		d.awaitEvent("recreated from the cloud's backup")
 		conn := d.connect()

@@ -30,7 +30,10 @@ const (
 	generalLog = "general/mysql-general.log"
 )
 
-const lowerCaseNames = "lower_case_table_names"
+const (
+	lowerCaseNames = "lower_case_table_names"
+	bufferPool     = "innodb_buffer_pool_size"
+)
 
 var (
 	validName = regexp.MustCompile(`^[a-z][a-z0-9_-]*$`)
@@ -80,6 +83,12 @@ func variables(s engine.Settings) map[string]string {
 	return all
 }
 
+// exceedsMemory reports whether a value is too large for the guest. mysqld would not fail, but thrash for a long time.
+func exceedsMemory(s engine.Settings, name, value string) bool {
+	size, _ := strconv.ParseUint(value, 10, 64) // mysqld refuses what is no number
+	return name == bufferPool && size>>20 > uint64(s.MemoryMiB)*7/8
+}
+
 // fixedOptions returns those that no parameter changes.
 func (e *Engine) fixedOptions(s engine.Settings, r record) map[string]string {
 	all := map[string]string{
@@ -117,6 +126,9 @@ func (e *Engine) fixedOptions(s engine.Settings, r record) map[string]string {
 
 func (e *Engine) writeConfig(s engine.Settings, r record, overrides map[string]string) error {
 	options, fixed := variables(s), e.fixedOptions(s, r)
+	if exceedsMemory(s, bufferPool, options[bufferPool]) {
+		return fmt.Errorf("%s does not fit into %d MiB of memory", bufferPool, s.MemoryMiB)
+	}
 	options[lowerCaseNames] = cmp.Or(options[lowerCaseNames], r.LowerCase)
 	options["default_time_zone"] = options["time_zone"]
 	maps.DeleteFunc(options, func(name, _ string) bool { return name == "time_zone" || slices.Contains(sqlOnly, name) })

@@ -138,7 +138,7 @@ func (s *server) setVariables(ctx context.Context, want engine.Settings) (reject
 		if old, ok := s.variables[name]; ok && old == value || fixed[name] != "" && strings.EqualFold(fixed[name], value) {
 			continue
 		}
-		if fixed[name] != "" || !validName.MatchString(name) {
+		if fixed[name] != "" || !validName.MatchString(name) || exceedsMemory(want, name, value) {
 			rejected = append(rejected, name)
 			continue
 		}
