@@ -95,7 +95,7 @@ func (p *pass) statusOf(m *rds.Member, problem problem) rds.Status {
 func (p *pass) isUnheard(s *rds.Server) bool {
 	m := p.machines[s.ID]
 	return m != nil && m.Instance.State == cloud.Running && !m.Instance.Impaired && p.status(s) == nil && s.Serving &&
-		s.Stopping.IsZero()
+		s.Stopping.IsZero() && !p.rolledBack(s)
 }
 
 // isReady reports whether a member has done all that its status has promised.
