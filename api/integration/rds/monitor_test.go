@@ -129,7 +129,7 @@ func TestClusterMetricsAndLogs(t *testing.T) {
 	g := newGuest(t)
 	inOperatorSite(t, func(s *site) {
 		const cluster = " Engine=aurora-postgresql DBClusterIdentifier=shop "
-		s.apply("CreateDBCluster" + cluster + login + exportLogs)
+		s.apply("CreateDBCluster" + cluster + exportLogs + login)
 		s.apply("CreateDBInstance DBInstanceClass=db.t3.medium DBInstanceIdentifier=one" + cluster)
 		g.write(s, "first")
 		time.Sleep(time.Minute)
