@@ -105,7 +105,7 @@ func TestCalls(t *testing.T) {
 	if err := c.Ready(t.Context()); err == nil || !strings.Contains(err.Error(), "no disk") || len(err.Error()) > 3000 {
 		t.Errorf("Ready = %v, want the start of the guest's error", err)
 	}
-	want := Identity{[]byte{1, 2}, time.Unix(1e9, 0), "host", "02:00:00:00:00:01", "PEM"}
+	want := Identity{[]byte{1, 2}, time.Unix(1e9, 0), "host", "02:00:00:00:00:01", "PEM", nil}
 	if err := c.Configure(t.Context(), want); err != nil {
 		t.Fatal(err)
 	}

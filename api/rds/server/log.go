@@ -145,6 +145,7 @@ func logCipher(key []byte) cipher.AEAD {
 func position(p channel.Piece) []byte { return fmt.Append(nil, p.End, p.Bytes) }
 
 func seal(key []byte, p channel.Piece, data []byte) []byte {
+	//lint:ignore SA1019 S2 is the format of the archive, and its successor would be another module
 	return logCipher(key).Seal(p.Line(), nil, s2.Encode(nil, data), position(p))
 }
 
