@@ -127,6 +127,11 @@ func TestDatabaseLifecycle(t *testing.T) {
 		c.text("rds start-db-instance --db-instance-identifier shop")
 		c.becomes("shop", "available")
 		keeps()
+		log := c.text("rds download-db-log-file-portion --db-instance-identifier shop --marker 0 --log-file-name",
+			c.either("error/postgresql.log", "error/mysql-error.log"))
+		if strings.ContainsAny(log, "\x00\ufffd") || strings.Contains(log, "corrupted") {
+			t.Errorf("a stop has damaged files:\n%s", log)
+		}
 
 		c.eventually("there are metrics and logs", func() error {
 			free := c.text("cloudwatch get-metric-statistics --namespace AWS/RDS --metric-name FreeStorageSpace --period 60 "+

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -38,6 +39,7 @@ func (s *Server) reconcile(ctx context.Context) {
 			s.setPhase(channel.NoLease, errNoLease)
 			wait = askEvery
 		case s.isDesired(d):
+			slog.Error("the engine does not serve", "err", err)
 			s.setPhase(channel.Failing, err)
 			wait = retryEvery
 		}
@@ -81,6 +83,10 @@ func (s *Server) carryOut(ctx context.Context, d *channel.Desired) error {
 		defer cancel()
 		if s.Engine.Stop(ctx) != nil {
 			s.Engine.Kill() // recovery makes up for it
+		}
+		// The power is cut next, and an engine does not flush its statistics and text logs.
+		if err := s.flushVolume(); err != nil {
+			return err
 		}
 		s.finish(d, channel.Idle, nil)
 		return nil

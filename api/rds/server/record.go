@@ -11,10 +11,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"golang.org/x/sys/unix"
-
 	"eucad/api/rds/channel"
 	"eucad/api/rds/engine"
+	"eucad/store/base/platform"
 )
 
 const (
@@ -67,12 +66,8 @@ func (s *Server) currentRecord() record {
 // save stores the record. With flush, all that has been written before is on the disk first.
 func (s *Server) save(r record, flush bool) error {
 	if flush {
-		dir, err := os.Open(s.Dir)
-		if err != nil {
+		if err := s.flushVolume(); err != nil {
 			return err
-		}
-		if err := errors.Join(unix.Syncfs(int(dir.Fd())), dir.Close()); err != nil {
-			return fmt.Errorf("flush the volume: %w", err)
 		}
 	}
 	text, _ := json.Marshal(r) // all of its types can be encoded
@@ -81,6 +76,17 @@ func (s *Server) save(r record, flush bool) error {
 		return err
 	}
 	s.update(func(*channel.Status) { s.record = r })
+	return nil
+}
+
+func (s *Server) flushVolume() error {
+	dir, err := os.Open(s.Dir)
+	if err == nil {
+		err = errors.Join(platform.SyncFileSystem(dir), dir.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("flush the volume: %w", err)
+	}
 	return nil
 }
 
