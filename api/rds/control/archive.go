@@ -21,7 +21,7 @@ const (
 	// The row learns of new pieces after so many, or so many bytes.
 	notePieces, noteBytes = 150, 64 << 20
 
-	refreshTime = 900 * time.Millisecond
+	refreshTime = 2 * time.Second
 	fresh       = 200 * time.Millisecond
 )
 
@@ -126,7 +126,8 @@ func later(a, b time.Time) time.Time {
 
 // transferLog archives a primary's log, or sends a restored copy that of its source.
 func (s *session) transferLog(ctx context.Context, g guest, changed <-chan struct{}) error {
-	what := "the archived log of the database " + s.id + " on " + s.boot.instance
+	const fix = "its newest commits cannot be restored meanwhile: free space for objects, or repair their backend"
+	what := "the archived log of the database in " + s.boot.instance
 	defer s.DB.Troubles().Clear(what)
 	for sleep := idleEvery; sleep == 0 || s.wait(ctx, sleep, changed); {
 		o, status := s.current()
@@ -142,7 +143,11 @@ func (s *session) transferLog(ctx context.Context, g guest, changed <-chan struc
 		if ctx.Err() != nil {
 			break
 		}
-		s.DB.Troubles().Note(what, err, "")
+		if err != nil && len(o.names) > 0 {
+			err = fmt.Errorf("%s of account %s: %w", o.names[0], s.account, err)
+		}
+		s.DB.Troubles().Note(what, err, fix)
+		s.noteArchiving(err != nil && status.Phase == channel.Serving)
 		if sleep = idleEvery; err != nil {
 			sleep = 2 * busyEvery
 		} else if more {
@@ -150,6 +155,18 @@ func (s *session) transferLog(ctx context.Context, g guest, changed <-chan struc
 		}
 	}
 	return nil
+}
+
+func (s *session) noteArchiving(fails bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if fails == s.unarchived.IsZero() {
+		s.unarchived = time.Time{}
+		if fails {
+			s.unarchived = s.DB.Clock().Now()
+		}
+		signal(s.wake)
+	}
 }
 
 // archivePiece waits for the next piece, stores it, and reports whether the chain goes on.

@@ -13,7 +13,7 @@ import (
 
 const invalidRestore = "InvalidRestoreFault"
 
-// Refresh brings the archived logs of databases up to date, as far as that takes under a second. Call it outside any
+// Refresh brings the archived logs of databases up to date, as far as that takes a moment. Call it outside any
 // transaction, before Restorable or SourceAt.
 func (m *Manager) Refresh(ctx context.Context, ids ...string) {
 	var all sync.WaitGroup

@@ -45,6 +45,7 @@ type report struct {
 	phaseSince time.Time
 	booted     time.Time // when it was found without orders
 	hangs      bool      // its node has opened the port, but the supervisor does not answer
+	unarchived time.Time // since when its log cannot be stored
 	restoreErr error     // the archive lacks a piece that it needs
 }
 

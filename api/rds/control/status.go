@@ -63,6 +63,11 @@ func (p *pass) findProblem(m *rds.Member) {
 		p.complain(m.ID, failed, "%s", cmp.Or(m.Problem, fmt.Sprintf("The engine does not start: %.500s", status.Problem)))
 	case status.Phase == channel.Failing:
 		p.again(busyEvery)
+	case !p.seen[s.ID].unarchived.IsZero() && p.elapsed(p.seen[s.ID].unarchived) < failingTime:
+		p.again(busyEvery)
+	case !p.seen[s.ID].unarchived.IsZero():
+		p.complain(m.ID, "", "The cloud cannot store backups now, so the latest restorable time stands still and snapshots "+
+			"wait. The log stays on the volume meanwhile. Ask the cloud's operator.")
 	case status.Broken != "":
 		p.complain(m.ID, "", "Replication has stopped: %.300s", status.Broken)
 	}
