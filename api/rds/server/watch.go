@@ -23,7 +23,9 @@ const (
 	stallTime = 10 * time.Second // without a confirmation from the standby
 	hangTime  = 30 * time.Second // without an answer from the engine or the volume
 
-	caughtUpLag = 5 * time.Second
+	// A replica that applies more slowly than its primary writes never gets within caughtUpLag. But it receives quickly,
+	// and that is all that protects commits.
+	caughtUpLag, receiveTime = 5 * time.Second, 30 * time.Second
 )
 
 // guard renews the lease, and kills the engine without one. It never waits for the volume.
@@ -67,7 +69,7 @@ func hostClock() time.Time {
 // watchEngine reports on replication, and has an engine restarted that has ended.
 func (s *Server) watchEngine(ctx context.Context) {
 	var seen *channel.Desired
-	var asked, answered, progressed time.Time
+	var asked, answered, progressed, streams time.Time
 	var last engine.State
 	for pause(ctx, watchEvery/4, nil) {
 		s.mu.Lock()
@@ -87,7 +89,7 @@ func (s *Server) watchEngine(ctx context.Context) {
 			every = watchEvery
 		}
 		if d != seen {
-			seen, answered, progressed = d, time.Now(), time.Now()
+			seen, answered, progressed, streams = d, time.Now(), time.Now(), time.Now()
 		} else if time.Since(asked) < every {
 			continue
 		}
@@ -102,10 +104,13 @@ func (s *Server) watchEngine(ctx context.Context) {
 		if answered = time.Now(); state.StandbyConnected && (!state.Waiting || state.Acknowledged != last.Acknowledged) {
 			progressed = answered
 		}
-		last = state
+		if last = state; !state.Streaming {
+			streams = answered
+		}
 		s.update(func(status *channel.Status) {
 			s.state, s.stalled, status.Hangs = state, d.Standby != "" && answered.Sub(progressed) > stallTime, false
-			status.CaughtUp, status.Broken = state.Streaming && state.Lag < caughtUpLag, state.Broken
+			status.CaughtUp = state.Streaming && (state.Lag < caughtUpLag || answered.Sub(streams) > receiveTime)
+			status.Broken = state.Broken
 			if s.applied == d && s.desired.Term == d.Term && s.desired.Standby != "" && d.Standby != "" && state.StandbyHasAll {
 				status.InSyncTerm = d.Term
 			}
