@@ -13,7 +13,7 @@ import (
 // The codes of Faults about a volume.
 const (
 	WrongState       = "IncorrectState"
-	TooManySnapshots = "ConcurrentSnapshotLimitExceeded" // for now
+	TooManySnapshots = "ConcurrentSnapshotLimitExceeded" // until a pending one completes
 )
 
 // A Disk describes the volume of a durable guest.

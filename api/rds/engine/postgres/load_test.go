@@ -13,7 +13,7 @@ import (
 	"eucad/scripts/tier"
 )
 
-// A commit is one that a client was told of, with the times of its request and its answer.
+// A commit is one that the server has acknowledged, with the times of its request and its answer.
 type commit struct {
 	row          string
 	asked, known time.Time

@@ -75,7 +75,7 @@ func (e *Engine) LogFiles(ctx context.Context) ([]engine.LogFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the end of the log: %w", err)
 	}
-	if len(rows) > 1 { // the archive has a gap, and starts anew
+	if len(rows) > 1 { // the archive has a gap, and restarts
 		if err := errors.Join(e.dropSlot(ctx, archiveSlot), e.createSlot(ctx, archiveSlot)); err != nil {
 			return nil, err
 		}
