@@ -76,10 +76,9 @@ func (e *Engine) stage(ctx context.Context, dir string, until time.Time) (uint64
 	return last, errors.Join(e.becomeStandby(), e.flush())
 }
 
-// findEnd returns the positions of the first commit after a time, which may be beyond the log, and of the one before
-// that, which may be 0. It reads from the last file back to the one that has the latter.
+// findEnd returns where the last commit up to a time ends and begins, or 0 for both. Nothing after it may be replayed,
+// because DROP DATABASE deletes files before its own commit.
 func findEnd(ctx context.Context, dir string, names []string, until time.Time) (end, last uint64, err error) {
-	end = 1<<64 - 1
 	var following []byte
 	for _, name := range slices.Backward(names) {
 		log, err := os.ReadFile(filepath.Join(dir, name))
@@ -88,10 +87,9 @@ func findEnd(ctx context.Context, dir string, names []string, until time.Time) (
 		}
 		for at, t := range commits(append(log, following...)) {
 			if t.After(until) {
-				end = segmentStart(name) + uint64(at)
 				break
 			}
-			last = segmentStart(name) + uint64(at)
+			last, end = segmentStart(name)+uint64(at.from), segmentStart(name)+uint64(at.to)
 		}
 		if following = log; last != 0 {
 			break

@@ -61,10 +61,13 @@ func segmentStart(name string) uint64 {
 	return n>>32<<32 + uint64(uint32(n))*segmentSize
 }
 
-// commits yields the offset and the time of each complete commit that starts in a segment. The log may go on with the
+// An extent has the offsets of a record's first byte, and of the byte after its last.
+type extent struct{ from, to int }
+
+// commits yields the place and the time of each complete commit that starts in a segment. The log may go on with the
 // following segments, and may end anywhere.
-func commits(log []byte) iter.Seq2[int, time.Time] {
-	return func(yield func(int, time.Time) bool) {
+func commits(log []byte) iter.Seq2[extent, time.Time] {
+	return func(yield func(extent, time.Time) bool) {
 		for page := 0; page < segmentSize && page+pageHeaderSize <= len(log); page += pageSize {
 			at := page + headerSize(page)
 			if order.Uint16(log[page+pageFlagsAt:])&continuesRecord != 0 {
@@ -75,7 +78,8 @@ func commits(log []byte) iter.Seq2[int, time.Time] {
 				if size < recordHeaderSize { // the rest of a segment that was ended early
 					break
 				}
-				if t, ok := commitTime(recordPrefix(log, at, int(size))); ok && !yield(at, t) {
+				prefix, end := recordPrefix(log, at, int(size))
+				if t, ok := commitTime(prefix); ok && !yield(extent{at, end}, t) {
 					return
 				}
 				at += align(size)
@@ -93,25 +97,25 @@ func headerSize(page int) int {
 	return pageHeaderSize
 }
 
-// recordPrefix returns at least maxCommitPrefix bytes of a record, or all of it. It returns nil if the log ends within
-// the record, or if the server crashed while writing it and went on with others.
-func recordPrefix(log []byte, at, size int) (prefix []byte) {
+// recordPrefix returns at least maxCommitPrefix bytes of a record, or all of it, and where it ends. It returns nil if
+// the log ends within the record, or if the server crashed while writing it and went on with others.
+func recordPrefix(log []byte, at, size int) (prefix []byte, end int) {
 	for {
 		page := at - at%pageSize + pageSize
 		n := min(size, page-at)
 		switch {
 		case at+n > len(log):
-			return nil
+			return nil, 0
 		case prefix == nil:
 			prefix = log[at : at+n : at+n]
 		case len(prefix) < maxCommitPrefix:
 			prefix = append(prefix, log[at:at+min(n, maxCommitPrefix)]...)
 		}
 		if size -= n; size == 0 {
-			return prefix
+			return prefix, at + n
 		}
 		if at = page + headerSize(page); at > len(log) || order.Uint16(log[page+pageFlagsAt:])&continuesRecord == 0 {
-			return nil
+			return nil, 0
 		}
 	}
 }

@@ -30,15 +30,15 @@ func TestCommits(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		log  []byte
-		want []int
+		want []extent
 	}{
-		{"whole", log, []int{40, 8184}},
-		{"torn", log[:len(log)-1], []int{40}},
-		{"abandoned", abandoned, []int{40}},
+		{"whole", log, []extent{{40, 77}, {8184, 8245}}},
+		{"torn", log[:len(log)-1], []extent{{40, 77}}},
+		{"abandoned", abandoned, []extent{{40, 77}}},
 		{"empty", nil, nil},
 	} {
 		got := maps.Collect(commits(tt.log))
-		if !slices.Equal(slices.Sorted(maps.Keys(got)), tt.want) {
+		if !slices.Equal(slices.SortedFunc(maps.Keys(got), func(a, b extent) int { return a.from - b.from }), tt.want) {
 			t.Errorf("%s: got %v, want the offsets %v", tt.name, got, tt.want)
 		}
 		for offset, when := range got {
@@ -53,7 +53,7 @@ func FuzzCommits(f *testing.F) {
 	f.Add(sampleLog(time.Unix(1800000000, 0)))
 	f.Fuzz(func(t *testing.T, log []byte) {
 		for at := range commits(log) {
-			if at%8 != 0 || at+recordHeaderSize > len(log) {
+			if at.from%8 != 0 || at.from+recordHeaderSize > at.to || at.to > len(log) {
 				t.Errorf("a commit at %d of %d bytes", at, len(log))
 			}
 		}
