@@ -66,7 +66,8 @@ func (e *Engine) Create(ctx context.Context) error {
 	return e.renewIDs(record{LowerCase: "0", Unused: true})
 }
 
-// Adopt implements engine.Engine. The copy keeps its binary log, which its crash recovery needs.
+// Adopt implements engine.Engine. The copy keeps its binary log, which its crash recovery needs. A copy of a
+// standby whose promotion was cut short stays a replica until Promote, because its relay log has the last commits.
 func (e *Engine) Adopt(_ context.Context, replica bool) error {
 	r, err := e.readRecord()
 	if err == nil && !replica {
@@ -75,7 +76,7 @@ func (e *Engine) Adopt(_ context.Context, replica bool) error {
 	if err != nil {
 		return err
 	}
-	return e.renewIDs(record{LowerCase: r.LowerCase, Replica: replica})
+	return e.renewIDs(record{LowerCase: r.LowerCase, Replica: replica || r.Replica, Acknowledged: r.Replica})
 }
 
 // makeDirs makes private directories for the engine's user.

@@ -95,6 +95,12 @@ func testPromotion(t *testing.T, suite enginetest.Suite) {
 	check(t, admin(standby).exec(ctx, "STOP REPLICA SQL_THREAD"))
 	p.Exec("INSERT INTO t VALUES (1)", "INSERT INTO t VALUES (2)", "INSERT INTO t VALUES (3)")
 	standby.Kill()
+	final := standby.Copy("final", false)
+	final.Settings.Source, final.Settings.Acknowledge = p.Settings.Source, false
+	final.Open()
+	check(t, final.Promote(ctx))
+	final.Has("1 2 3")
+	check(t, final.Stop(ctx))
 	check(t, standby.Engine.(*Engine).useRelayLog(func(f *os.File) error {
 		end, err := intactEvents(f)
 		check(t, err)
