@@ -13,9 +13,10 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
-	"github.com/klauspost/compress/s2"
+	"github.com/klauspost/compress/zstd"
 
 	"eucad/api/rds/channel"
 	"eucad/api/rds/engine"
@@ -142,11 +143,23 @@ func logCipher(key []byte) cipher.AEAD {
 	return aead
 }
 
+// Only invalid options are errors. The cipher makes a checksum unnecessary.
+var (
+	packer = sync.OnceValue(func() *zstd.Encoder {
+		w, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest),
+			zstd.WithWindowSize(1<<20), zstd.WithEncoderCRC(false))
+		return w
+	})
+	unpacker = sync.OnceValue(func() *zstd.Decoder {
+		r, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1))
+		return r
+	})
+)
+
 func position(p channel.Piece) []byte { return fmt.Append(nil, p.End, p.Bytes) }
 
 func seal(key []byte, p channel.Piece, data []byte) []byte {
-	//lint:ignore SA1019 S2 is the format of the archive, and its successor would be another module
-	return logCipher(key).Seal(p.Line(), nil, s2.Encode(nil, data), position(p))
+	return logCipher(key).Seal(p.Line(), nil, packer().EncodeAll(data, nil), position(p))
 }
 
 func unseal(key, whole []byte) (channel.Piece, []byte, error) {
@@ -157,6 +170,6 @@ func unseal(key, whole []byte) (channel.Piece, []byte, error) {
 	if data, err = logCipher(key).Open(nil, nil, data, position(p)); err != nil {
 		return p, nil, fmt.Errorf("the archive of %s is damaged: %w", p.End.File, err)
 	}
-	data, err = s2.Decode(nil, data)
+	data, err = unpacker().DecodeAll(data, make([]byte, 0, p.Bytes))
 	return p, data, err
 }
