@@ -30,7 +30,7 @@ func newGuest(t *testing.T) *guest {
 	h := engine.Host{Dir: t.TempDir()}
 	g := &guest{ServeMux: http.NewServeMux(), log: filepath.Join(h.Dir, engine.LogsDir, "error/postgresql.log")}
 	observe.Register(g.ServeMux, h, func() engine.State {
-		return engine.State{Connections: 7, Streaming: true, Lag: 2 * time.Second}
+		return engine.State{Connections: 7, UsedTransactionIDs: 900, Streaming: true, Lag: 2 * time.Second}
 	})
 	return g
 }
@@ -91,6 +91,7 @@ func TestMetricsAndLogs(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		s.wantEvents(group, "shop", "first", "second\n\tcontinued", "third")
 		s.Root.ExpectMetric("7", "Maximum", "AWS/RDS", "DatabaseConnections", "DBInstanceIdentifier", "shop")
+		s.Root.ExpectMetric("900", "Maximum", "AWS/RDS", "MaximumUsedTransactionIDs", "DBInstanceIdentifier", "shop")
 		s.Root.ExpectMetric("", "Maximum", "AWS/RDS", "ReplicaLag", "DBInstanceIdentifier", "shop")
 		s.Other.ExpectMetric("", "Maximum", "AWS/RDS", "DatabaseConnections", "DBInstanceIdentifier", "shop")
 		g.requests.Store(0)

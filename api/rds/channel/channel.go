@@ -37,6 +37,9 @@ type Desired struct {
 	// Version orders states, so that a deposed front end cannot bring back an older one.
 	Version uint64
 
+	// Echo is the front end's Digest. A supervisor cannot compute that, because it may not know all fields.
+	Echo string
+
 	DatabaseID string // a volume that has another one's is a restored copy
 	Epoch      uint64 // a server refuses one that is older than its volume's
 	Role       Role
@@ -54,7 +57,7 @@ type Desired struct {
 
 // Digest identifies d's content. It leaves out what differs between front ends.
 func (d Desired) Digest() string {
-	d.Version, d.TLSCert, d.TLSKey = 0, "", ""
+	d.Version, d.Echo, d.TLSCert, d.TLSKey = 0, "", "", ""
 	text, _ := json.Marshal(d) // all of its types can be encoded
 	return fmt.Sprintf("%.12x", sha256.Sum256(text))
 }
@@ -77,7 +80,7 @@ type Status struct {
 	Phase   Phase
 	Problem string `json:",omitempty"`
 	Version uint64 // of the newest Desired that it has accepted
-	Applied string // the Digest of the last that it has carried out
+	Applied string // the Echo of the last that it has carried out
 
 	// Its volume says:
 	Database string

@@ -28,7 +28,7 @@ func (p *pass) desired(s *rds.Server) channel.Desired {
 	if s.ID != d.Primary {
 		out.Role, out.Source = channel.Replica, netip.AddrPortFrom(primary.Peer, uint16(primary.Port))
 		if s.ID == d.Standby {
-			out.Acknowledge, out.Partner, out.Term = true, primary.Peer, d.Term
+			out.Acknowledge, out.CatchingUp, out.Partner, out.Term = true, d.Sync == rds.Async, primary.Peer, d.Term
 		}
 		return out
 	}

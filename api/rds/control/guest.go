@@ -87,7 +87,7 @@ type simulatedGuest struct {
 func (g *simulatedGuest) apply(_ context.Context, d channel.Desired) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.current = channel.Status{Phase: channel.Serving, Version: d.Version, Applied: d.Digest(), Database: d.DatabaseID,
+	g.current = channel.Status{Phase: channel.Serving, Version: d.Version, Applied: d.Echo, Database: d.DatabaseID,
 		Epoch: d.Epoch, Primary: d.Role == channel.Primary, CaughtUp: d.Role == channel.Replica}
 	if d.Role == channel.Stopped {
 		g.current.Phase = channel.Idle

@@ -166,7 +166,7 @@ func (s *session) instruct(ctx context.Context, g guest, changed chan<- struct{}
 			return err
 		}
 		refused := status.Version > sent.Version && d.Version > sent.Version
-		if d.Digest() == sent.Digest() && d.TLSCert == sent.TLSCert && !refused {
+		if d.Echo = d.Digest(); d.Echo == sent.Echo && d.TLSCert == sent.TLSCert && !refused {
 			continue
 		}
 		if d.Role == channel.Stopped && sent.Role == channel.Primary {

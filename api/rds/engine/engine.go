@@ -46,9 +46,10 @@ type Settings struct {
 
 	Secret string // the password with which replicas log in
 
-	// A replica follows Source, if that is valid. With Acknowledge, it is the one that commits may wait for.
-	Source      netip.AddrPort
-	Acknowledge bool
+	// A replica follows Source, if that is valid. With Acknowledge, it is the one that commits may wait for. With
+	// CatchingUp too, none does yet, so it may receive faster by flushing less.
+	Source                  netip.AddrPort
+	Acknowledge, CatchingUp bool
 
 	// With Standby, a primary's commits wait until that server has them on its disk, however long that takes. Clearing
 	// it releases them.
@@ -63,10 +64,12 @@ type Settings struct {
 
 // A State is what a running engine says of itself.
 type State struct {
-	Connections int // of clients
+	Connections        int // of clients
+	UsedTransactionIDs int // since the oldest that PostgreSQL has not frozen
 
 	Replica   bool          // it takes no writes until Promote
 	Streaming bool          // a replica is connected to its source
+	Received  bool          // and has nearly all of its log, so that waiting for it would not stall commits
 	Lag       time.Duration // 0 if a replica has applied all that its source has sent
 	Broken    string        // why a replica can never continue, so that it must be replaced
 

@@ -40,6 +40,9 @@ func (m *Monitor) record(i *Instance, s *observe.Sample, at time.Time) {
 	add("DiskQueueDepth", "Count", s.Queue)
 	add("NetworkReceiveThroughput", "Bytes/Second", s.Received)
 	add("NetworkTransmitThroughput", "Bytes/Second", s.Sent)
+	if s.UsedTransactionIDs > 0 {
+		add("MaximumUsedTransactionIDs", "Count", float64(s.UsedTransactionIDs))
+	}
 	switch inCluster := i.database.Cluster != nil; {
 	case inCluster:
 		add("FreeLocalStorage", "Bytes", s.FreeDisk)

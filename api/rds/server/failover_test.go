@@ -62,10 +62,11 @@ func (n *node) await(what string, holds func(channel.Status) bool) {
 
 func (n *node) send() {
 	n.t.Helper()
+	n.desired.Echo = n.desired.Digest()
 	if accepted, _ := n.apply(n.t.Context(), n.desired); !accepted {
 		n.t.Fatalf("%s refuses %+v", n.desired.Server, n.desired)
 	}
-	n.await("has done it", func(s channel.Status) bool { return s.Applied == n.desired.Digest() })
+	n.await("has done it", func(s channel.Status) bool { return s.Applied == n.desired.Echo })
 }
 
 // A front end that cannot reach the primary promotes the standby. Only the lease then stops the primary.

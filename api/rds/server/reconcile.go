@@ -117,7 +117,8 @@ func (s *Server) carryOut(ctx context.Context, d *channel.Desired) error {
 func (s *Server) finish(d *channel.Desired, p channel.Phase, rejected []string) {
 	slices.Sort(rejected)
 	s.update(func(status *channel.Status) {
-		s.applied, status.Phase, status.Problem, status.Applied = d, p, "", d.Digest()
+		s.applied, status.Phase, status.Problem, status.Applied = d, p, "", d.Echo
+		status.CaughtUp = false // what was seen before a fault says nothing now
 		status.Rejected = strings.Join(slices.Compact(rejected), " ")
 	})
 }

@@ -23,8 +23,8 @@ const (
 	stallTime = 10 * time.Second // without a confirmation from the standby
 	hangTime  = 30 * time.Second // without an answer from the engine or the volume
 
-	// A replica that applies more slowly than its primary writes never gets within caughtUpLag. But it receives quickly,
-	// and that is all that protects commits.
+	// A replica that applies more slowly than its primary writes never gets within caughtUpLag. What it has received
+	// protects commits all the same.
 	caughtUpLag, receiveTime = 5 * time.Second, 30 * time.Second
 )
 
@@ -109,7 +109,8 @@ func (s *Server) watchEngine(ctx context.Context) {
 		}
 		s.update(func(status *channel.Status) {
 			s.state, s.stalled, status.Hangs = state, d.Standby != "" && answered.Sub(progressed) > stallTime, false
-			status.CaughtUp = state.Streaming && (state.Lag < caughtUpLag || answered.Sub(streams) > receiveTime)
+			status.CaughtUp = s.applied == d && state.Received &&
+				(state.Lag < caughtUpLag || answered.Sub(streams) > receiveTime)
 			status.Broken = state.Broken
 			if s.applied == d && s.desired.Term == d.Term && s.desired.Standby != "" && d.Standby != "" && state.StandbyHasAll {
 				status.InSyncTerm = d.Term

@@ -17,6 +17,7 @@ func (s Suite) Run(t *testing.T) {
 	t.Run("Life", s.testLife)
 	t.Run("Parameters", s.testParameters)
 	t.Run("Replay", s.testReplay)
+	t.Run("DroppedDatabase", s.testDroppedDatabase)
 	t.Run("Standby", s.testStandby)
 	t.Run("Failover", s.testFailover)
 }
@@ -149,6 +150,21 @@ func (s Suite) testReplay(t *testing.T) {
 	}
 }
 
+func (s Suite) testDroppedDatabase(t *testing.T) {
+	p := s.Primary(t)
+	p.Exec("CREATE DATABASE other")
+	restored := p.Copy("restored", false)
+	p.Insert(1)
+	until := time.Now()
+	p.Exec("DROP DATABASE other")
+	check(t, restored.Replay(t.Context(), restored.Settings, p.Archive(), until))
+	restored.Open()
+	restored.Has("1")
+	c, err := s.Connect(t.Context(), restored.Address(), p.Settings.MasterUser, p.password, "other")
+	check(t, err)
+	c.Close()
+}
+
 // waiting starts a commit that must wait for the standby, and returns its result.
 func (s *Server) waiting(n int) <-chan error {
 	s.t.Helper()
@@ -180,6 +196,11 @@ func (s Suite) testStandby(t *testing.T) {
 		t.Error("a replica has taken a write")
 	}
 	c.Close()
+	standby.Settings.CatchingUp = true
+	standby.Apply()
+	standby.Await("up to date", func(s engine.State) bool { return s.Received })
+	standby.Settings.CatchingUp = false
+	standby.Apply()
 	p.await(standby)
 	confirmed := p.state().Acknowledged
 	p.Insert(1)

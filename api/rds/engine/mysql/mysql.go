@@ -155,6 +155,7 @@ type server struct {
 	synced   int            // the last term in which the standby has confirmed a commit
 	released string         // the archive has the files before this one
 	logEnd   engine.LogFile // the last whole transaction that LogFiles has seen
+	receipt  receipt
 }
 
 func (e *Engine) connect(ctx context.Context, r record) (*server, error) {

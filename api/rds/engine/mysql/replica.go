@@ -61,7 +61,7 @@ func diverged(ctx context.Context, s session, status row) (bool, error) {
 func (s *server) follow(ctx context.Context, want engine.Settings) error {
 	s.channel.Lock()
 	defer s.channel.Unlock()
-	next := following{want.Source, want.Secret, want.Acknowledge}
+	next := following{want.Source, want.Secret, want.Acknowledge && !want.CatchingUp}
 	if next == s.following {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -47,6 +48,7 @@ func (s *server) describeReplica(ctx context.Context, state *engine.State) error
 		return err
 	}
 	state.Streaming = status["Replica_IO_Running"] == "Yes"
+	state.Received = state.Streaming && s.keepsUp()
 	if s.channel.TryLock() { // otherwise the supervisor may be killing the applier
 		state.Broken = broken(status)
 		s.channel.Unlock()
@@ -62,6 +64,48 @@ func (s *server) describeReplica(ctx context.Context, state *engine.State) error
 		state.Lag = max(time.Duration(seconds)*time.Second, time.Millisecond)
 	}
 	return err
+}
+
+// A receipt describes the relay log's last file.
+type receipt struct {
+	engine.LogFile
+	grown     time.Time
+	end       int64     // of its last whole transaction
+	committed time.Time // on the source
+}
+
+// keepsUp reports whether the last transaction that a replica has received is new, or the source has no more. MySQL
+// shows only how far the applier is behind.
+func (s *server) keepsUp() bool {
+	const recent = 2 * time.Second
+	s.mu.Lock()
+	last := s.receipt
+	s.mu.Unlock()
+	next := last
+	err := s.useRelayLog(func(f *os.File) error {
+		info, err := f.Stat()
+		if err != nil {
+			return err
+		}
+		if next.LogFile = (engine.LogFile{Name: f.Name(), Size: info.Size()}); next.Name != last.Name {
+			next.end = 0
+		}
+		next.end, err = scan(f, next.end, next.Size, func(t transaction) bool {
+			next.committed = t.committed
+			return true
+		})
+		return err
+	})
+	if err != nil { // the server is replacing the file
+		return false
+	}
+	if next.LogFile != last.LogFile {
+		next.grown = time.Now()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.receipt = next
+	return time.Since(next.committed) < recent || time.Since(next.grown) > recent
 }
 
 func (s *server) describeStandby(ctx context.Context, state *engine.State, standby string) error {

@@ -30,7 +30,8 @@ func (e *Engine) describeReplica(ctx context.Context, state *engine.State) error
 	rows, err := e.query(ctx, e.watch, `SELECT status = 'streaming' AND latest_end_lsn IS NOT NULL,
 			pg_last_wal_replay_lsn() < greatest(latest_end_lsn, pg_last_wal_receive_lsn()),
 			greatest(1, extract(epoch FROM now() - coalesce(pg_last_xact_replay_timestamp(), pg_postmaster_start_time()))
-				* 1e6)::int8
+				* 1e6)::int8,
+			latest_end_lsn - pg_last_wal_receive_lsn() < `+decimal(segmentSize)+`
 		FROM pg_stat_get_wal_receiver()`)
 	if err != nil {
 		return fmt.Errorf("read the replica's state: %w", err)
@@ -49,6 +50,7 @@ func (e *Engine) describeReplica(ctx context.Context, state *engine.State) error
 		}
 	}
 	state.Broken, state.Streaming = r.broken, rows[0][0] == "t" && r.broken == ""
+	state.Received = state.Streaming && rows[0][3] == "t"
 	switch {
 	case rows[0][1] == "t": // the last commit's age alone would count the time in which the source was idle
 		state.Lag = min(time.Duration(number(rows[0][2]))*time.Microsecond, time.Since(r.level))

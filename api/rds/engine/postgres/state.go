@@ -13,11 +13,13 @@ const clients = "pg_stat_get_activity(NULL) WHERE backend_type = 'client backend
 // State implements engine.Engine.
 func (e *Engine) State(ctx context.Context) (engine.State, error) {
 	rows, err := e.query(ctx, e.watch,
-		"SELECT pg_is_in_recovery(), count(*), bool_or(wait_event = 'SyncRep') FROM "+clients)
+		"SELECT pg_is_in_recovery(), count(*), bool_or(wait_event = 'SyncRep'), "+
+			"(SELECT max(age(datfrozenxid)) FROM pg_database) FROM "+clients)
 	if err != nil {
 		return engine.State{}, fmt.Errorf("read the server's state: %w", err)
 	}
-	s := engine.State{Replica: rows[0][0] == "t", Connections: int(number(rows[0][1])), Waiting: rows[0][2] == "t"}
+	s := engine.State{Replica: rows[0][0] == "t", Connections: int(number(rows[0][1])), Waiting: rows[0][2] == "t",
+		UsedTransactionIDs: int(number(rows[0][3]))}
 	if s.Replica {
 		err = e.describeReplica(ctx, &s)
 	} else {

@@ -27,7 +27,7 @@ func Register(mux *http.ServeMux, h engine.Host, state func() engine.State) {
 		s, err := load.sample()
 		now := state()
 		s.Connections, s.Streaming, s.Lag = now.Connections, now.Streaming, now.Lag
-		s.Files = logs.list()
+		s.UsedTransactionIDs, s.Files = now.UsedTransactionIDs, logs.list()
 		return s, err
 	})
 	handle(mux, FilesPath, func(struct{}) ([]File, error) { return logs.list(), nil })

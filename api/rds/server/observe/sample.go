@@ -22,9 +22,9 @@ type Sample struct {
 	Received, Sent float64 // bytes a second
 
 	// See engine.State.
-	Connections int
-	Streaming   bool
-	Lag         time.Duration
+	Connections, UsedTransactionIDs int
+	Streaming                       bool
+	Lag                             time.Duration
 
 	Files []File
 }
