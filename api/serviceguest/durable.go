@@ -3,6 +3,8 @@ package serviceguest
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"slices"
 
 	"eucad/store"
@@ -15,6 +17,9 @@ type Durable struct {
 	Spec
 	Disk   Disk
 	Public bool
+
+	// Set is the same for guests that back each other up. When one moves, it avoids the others' nodes.
+	Set string
 
 	// Apart names guests whose zone, or at least whose node, it avoids if it can. It gets the packs of the first.
 	Apart []string
@@ -33,6 +38,7 @@ func (k *Keeper) Launch(ctx context.Context, tx store.Tx, d Durable) (id string,
 	}
 	i := newInstance(tx.Now(), cloud.NewID("i"), companion.ID, &d.Spec)
 	i.Service.Durable, i.InstanceStore, i.ShutdownTerminates, i.NoAutoRecovery = true, false, false, false
+	i.ReservationID = fmt.Sprintf("r-%.17s", fmt.Sprintf("%x", sha256.Sum256([]byte(d.Set)))) // which has an index
 	others, err := ec2.Instances.Among(ctx, tx, d.Apart)
 	if err != nil {
 		return "", err

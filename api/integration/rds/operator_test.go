@@ -34,14 +34,21 @@ func TestOperator(t *testing.T) {
 		s.eucad("account limit first", `^service-vcpus +\w+ +0 `, `^rds-vcpus +\w+ +4 `)
 		s.eucad("instance terminate --yes --force "+primary.ID, "error: .*"+d.ARN()+".*delete-db-instance")
 
+		// The standby's node is the emptiest.
+		s.eucad("node cordon " + primary.Node)
+		s.eucad("node cordon " + standby.Node)
+		s.apply(create + " DBInstanceIdentifier=large DBInstanceClass=db.m5.xlarge")
+		s.eucad("node uncordon " + standby.Node)
 		s.eucad("node drain --dry-run "+primary.Node, primary.ID+" +first .*migrat")
 		s.Must(admin.NewLocalClient(s.FrontEnd().Admin()).Call(s.t.Context(), "DELETE",
 			"/nodes/"+primary.Node+"/service-guests", new(bool)))
 		s.eucad("node drain "+primary.Node, "is empty")
 		s.eucad("node uncordon " + primary.Node)
-		if now := s.guest(d, d.Primary); now.Node != standby.Node {
-			s.eucad("instance migrate --to " + standby.Node + " " + primary.ID)
+		if s.guest(d, d.Primary).Node == standby.Node {
+			s.t.Fatal("the drain has moved the primary to its standby's node")
 		}
+		s.apply("DeleteDBInstance DBInstanceIdentifier=large SkipFinalSnapshot=true")
+		s.eucad("instance migrate --to " + standby.Node + " " + primary.ID)
 		if now := s.guest(s.available("shop"), d.Primary); now.Boot != primary.Boot || now.Node != standby.Node {
 			s.t.Errorf("the primary has the boot %d on %s, want %d on %s", now.Boot, now.Node, primary.Boot, standby.Node)
 		}

@@ -98,3 +98,18 @@ func followTenant(ctx context.Context, tx store.Tx, account string, s store.Susp
 	}
 	return err
 }
+
+// partnerNodes returns where the guests are, or are going, that back up a durable service guest. They share its
+// reservation.
+func partnerNodes(ctx context.Context, rx store.Rx, i *cloud.Instance) (nodes []cloud.Stray, _ error) {
+	if i.Service == nil {
+		return nil, nil
+	}
+	all, err := InstancesOfReservation(ctx, rx, i.AccountID, i.ReservationID)
+	for _, other := range all {
+		if other.ID != i.ID && other.Holds() {
+			nodes = append(nodes, cloud.Stray{Node: other.Node}, cloud.Stray{Node: other.Next()})
+		}
+	}
+	return nodes, err
+}

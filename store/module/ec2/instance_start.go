@@ -88,6 +88,15 @@ func placeBut(
 		if err != nil {
 			return place.Choice{}, err
 		}
+		partners, err := partnerNodes(ctx, tx.Rx, i)
+		if err != nil {
+			return place.Choice{}, err
+		}
+		if len(partners) > 0 {
+			if choice, err := group.Place(fleet.Without(partners), p, need); cloud.FaultCode(err) == "" {
+				return choice, err
+			}
+		}
 		return group.Place(fleet, p, need)
 	}
 }

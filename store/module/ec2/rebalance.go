@@ -82,9 +82,13 @@ func migrationTargets(
 	if err != nil {
 		return nil, "", err
 	}
+	partners, err := partnerNodes(ctx, rx, &i)
+	if err != nil {
+		return nil, "", err
+	}
 	need := Need(rx, &i)
 	need.Zone = i.Zone
-	nodes, err = group.Eligible(f.Without(slices.Concat(copies, not, []cloud.Stray{{Node: i.Node}})), need)
+	nodes, err = group.Eligible(f.Without(slices.Concat(copies, not, partners, []cloud.Stray{{Node: i.Node}})), need)
 	if fault, is := errors.AsType[*cloud.Fault](err); is {
 		return nil, noOtherNode + fault.Detail, nil
 	}
