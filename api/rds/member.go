@@ -104,6 +104,7 @@ func setDependent(d *rds.Database, m *rds.Member, r *request) error {
 		record(&m.Settings, recordedBackupWindow, new(formatWindow(backup, rds.Day)))
 	}
 	if maintenance.Length > 0 {
+		m.Maintenance = maintenance
 		record(&m.Settings, recordedMaintenance, new(formatWindow(maintenance, rds.Week)))
 	}
 	record(&m.Settings, recordedRetention, r.BackupRetentionPeriod)

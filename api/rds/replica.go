@@ -72,6 +72,7 @@ func promote(ctx context.Context, tx store.Tx, d *rds.Database, m *rds.Member, r
 	if err != nil {
 		return nil, err
 	}
+	own.Members[0].Maintenance = rds.Window{}
 	settings := &own.Members[0].Settings
 	days := cmp.Or(r.BackupRetentionPeriod, new(cmp.Or(recordedNumber(settings, recordedRetention), 1)))
 	own.RetentionDays, own.CopyTags = int(*days), *recordedFlag(settings, recordedCopyTags)

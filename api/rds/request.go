@@ -78,9 +78,8 @@ func requestOf(in any) *request {
 	}
 	r.DBName, r.Port = cmp.Or(r.DBName, r.DatabaseName), cmp.Or(r.Port, r.DBPortNumber)
 	r.Iops, r.StorageThroughput = service.Optional(query.Val(r.Iops)), service.Optional(query.Val(r.StorageThroughput))
-	if r.Engine != nil {
-		r.Engine = new(strings.ToLower(*r.Engine))
-	}
+	r.Engine = service.Optional(strings.ToLower(query.Val(r.Engine)))
+	r.DBInstanceClass = service.Optional(strings.ToLower(query.Val(r.DBInstanceClass))) // before policies see it
 	return r
 }
 

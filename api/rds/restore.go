@@ -31,7 +31,8 @@ func (s *server) fromSnapshot(
 		return restore{}, err
 	}
 	original, _, err := rds.Databases.Find(ctx, rx, snapshot.Database)
-	return restore{rds.Source{Snapshot: snapshot.ARN}, *snapshot, &original}, cmp.Or(err, checkUsable(snapshot))
+	source := rds.Source{Snapshot: snapshot.ARN, SizeGiB: snapshot.SizeGiB}
+	return restore{source, *snapshot, &original}, cmp.Or(err, checkUsable(snapshot))
 }
 
 func (s *server) fromTime(
@@ -130,9 +131,13 @@ func (s *server) openInstanceSource(
 		id := cmp.Or(in.SourceDbiResourceId, in.SourceDBInstanceAutomatedBackupsArn)
 		return s.openBackup(ctx, rx, typeBackup, id, keys)
 	}
-	d, _, err := s.openInstance(ctx, rx, name, keys)
-	if err == nil && d.Cluster != nil {
+	d, m, err := s.openInstance(ctx, rx, name, keys)
+	switch {
+	case err != nil:
+	case d.Cluster != nil:
 		err = conflicting("%s is a member of a cluster. Use RestoreDBClusterToPointInTime.", name)
+	case m.ID != d.ID: // a replica has its source's backups
+		_, _, err = s.openInstance(ctx, rx, d.Identifier(), keys)
 	}
 	return d, err
 }

@@ -37,7 +37,7 @@ func TestPolicies(t *testing.T) {
 		key := s.Root.JSON("kms:CreateKey", "{}").OK().Field("Arn")
 		s.ok("CreateDBParameterGroup DBParameterGroupName=secret DBParameterGroupFamily=postgres18 Description=text")
 		for _, wrong := range []string{"StorageEncrypted=", "Tags.Tag.1.Value=red", "DBInstanceClass=db.t3.medium",
-			"DBInstanceIdentifier=SECRET", "DBParameterGroupName=secret",
+			"DBInstanceClass=db.t3.MEDIUM", "DBInstanceIdentifier=SECRET", "DBParameterGroupName=secret",
 			"MasterUserPassword= ManageMasterUserPassword=true"} {
 			call(user, good+" "+wrong).Fails(denied)
 		}
@@ -52,8 +52,9 @@ func TestPolicies(t *testing.T) {
 
 		s.ok("AddTagsToResource Tags.Tag.1.Key=stage Tags.Tag.1.Value=production ResourceName=" + s.arn("db:db"))
 		const restore = "RestoreDBInstanceToPointInTime TargetDBInstanceIdentifier=copy UseLatestRestorableTime=true "
+		s.ok("CreateDBInstanceReadReplica SourceDBInstanceIdentifier=db DBInstanceIdentifier=replica")
 		for _, line := range []string{"RebootDBInstance" + db, restore + "SourceDBInstanceIdentifier=db",
-			restore + "SourceDbiResourceId=" + id} {
+			restore + "SourceDbiResourceId=" + id, restore + "SourceDBInstanceIdentifier=replica"} {
 			call(user, line).Fails(denied)
 		}
 		s.ok("RemoveTagsFromResource TagKeys.member.1=stage ResourceName=" + s.arn("db:db"))

@@ -3,6 +3,9 @@ package rds
 import (
 	"testing"
 	"time"
+
+	"eucad/store"
+	"eucad/store/module/rds"
 )
 
 func TestSnapshotsAndRestores(t *testing.T) {
@@ -58,5 +61,43 @@ func TestSnapshotsAndRestores(t *testing.T) {
 		s.ok("DeleteDBInstanceAutomatedBackup DBInstanceAutomatedBackupsArn=" + backups)
 		s.call("DescribeDBInstanceAutomatedBackups" + id).Fails("DBInstanceAutomatedBackupNotFound")
 		s.await("DescribeDBSnapshots DBSnapshotIdentifier="+automated, "DBSnapshotNotFound")
+	})
+}
+
+// The row counts too few pieces if the archive could not be read at a failover.
+func TestEndedLogIsFoundAgain(t *testing.T) {
+	inOperatorSite(t, func(s *site) {
+		s.create("shop", "MultiAZ=true")
+		s.apply("RebootDBInstance DBInstanceIdentifier=shop ForceFailover=true")
+		s.change("shop", func(_ store.Rx, d *rds.Database) bool {
+			d.Log.Ended[0].Pieces, d.Log.Ended[0].Until = 0, time.Time{}
+			return true
+		})
+		s.Must(s.Stop())
+		s.Must(s.Start(s.t.Context()))
+		time.Sleep(time.Minute)
+		if chain := s.database("shop").Log.Ended[0]; chain.Pieces == 0 || chain.Until.IsZero() {
+			t.Errorf("the ended chain is %+v", chain)
+		}
+	})
+}
+
+func TestRestoreGetsTheGrownSize(t *testing.T) {
+	inOperatorSite(t, func(s *site) {
+		s.create("shop", "")
+		s.apply("ModifyDBInstance DBInstanceIdentifier=shop AllocatedStorage=40 ApplyImmediately=true")
+		s.change("shop", func(_ store.Rx, d *rds.Database) bool { // as after automatic growth
+			d.Members[0].StorageGiB = 20
+			return true
+		})
+		const restore = "RestoreDBInstanceToPointInTime SourceDBInstanceIdentifier=shop TargetDBInstanceIdentifier=copy " +
+			"UseLatestRestorableTime=true"
+		s.limit(map[string]int64{rds.QuotaStorage: 70})
+		s.call(restore).Fails("StorageQuotaExceeded")
+		s.limit(map[string]int64{rds.QuotaStorage: 80})
+		s.apply(restore)
+		if d := s.available("copy"); d.Server(d.Primary).SizeGiB != 40 {
+			t.Errorf("the copy has %d GiB, want 40", d.Server(d.Primary).SizeGiB)
+		}
 	})
 }

@@ -168,6 +168,25 @@ func TestReplicas(t *testing.T) {
 	})
 }
 
+func TestReplicaChangesInItsOwnWindow(t *testing.T) {
+	inSite(t, func(s *site) {
+		window := func(after time.Duration) string {
+			from := time.Now().UTC().Add(after)
+			return " PreferredMaintenanceWindow=" + from.Format("Mon:15:04-") + from.Add(30*time.Minute).Format("Mon:15:04")
+		}
+		s.ok(create + db + window(48*time.Hour))
+		s.awaitInstance("db", "available")
+		s.ok("CreateDBInstanceReadReplica SourceDBInstanceIdentifier=db DBInstanceIdentifier=one")
+		s.awaitInstance("one", "available")
+		s.ok("ModifyDBInstance DBInstanceIdentifier=one DBInstanceClass=db.t3.small"+window(3*time.Minute),
+			"DBInstanceClass=db.t4g.micro")
+		time.Sleep(4 * time.Minute)
+		if class := s.database("one").Members[1].Class.Class; class != "db.t3.small" {
+			t.Errorf("after its window, the replica's class is %s", class)
+		}
+	})
+}
+
 func TestMaintenance(t *testing.T) {
 	inSite(t, func(s *site) {
 		s.ok(create + db + " AutoMinorVersionUpgrade=false")

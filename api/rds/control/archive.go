@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -77,8 +78,11 @@ func (c *controller) loadArchive(ctx context.Context) error {
 		return p.number < log.Pieces
 	})
 	c.mu.Unlock()
-	if err != nil || known {
+	if err != nil {
 		return err
+	}
+	if known {
+		return c.loadEnded(ctx, log.Ended)
 	}
 	a := archive{chain: log.Chain, pieces: log.Pieces, until: log.Until, advanced: make(chan struct{})}
 	if a.chain != "" {
@@ -87,8 +91,26 @@ func (c *controller) loadArchive(ctx context.Context) error {
 		}
 	}
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.archive = a
+	c.mu.Unlock()
+	return c.loadEnded(ctx, log.Ended)
+}
+
+// loadEnded finds the end of each former chain once. The row may count too few pieces, because a failover does not wait
+// until the archive can be read.
+func (c *controller) loadEnded(ctx context.Context, chains []rds.Chain) error {
+	maps.DeleteFunc(c.ended, func(id string, _ archive) bool {
+		return !slices.ContainsFunc(chains, func(c rds.Chain) bool { return c.ID == id })
+	})
+	for _, chain := range chains {
+		if _, known := c.ended[chain.ID]; !known {
+			a := archive{chain: chain.ID, pieces: chain.Pieces, until: chain.Until}
+			if err := c.findEnd(ctx, &a); err != nil {
+				return err
+			}
+			c.ended[chain.ID] = a
+		}
+	}
 	return nil
 }
 

@@ -31,6 +31,7 @@ type controller struct {
 	wake        chan struct{}
 	busy        atomic.Bool // it waits for a guest, a volume or a snapshot
 	workers     sync.WaitGroup
+	ended       map[string]archive // by chain; only step uses it
 
 	mu       sync.Mutex
 	sessions map[string]*session // by server
@@ -39,7 +40,7 @@ type controller struct {
 
 func newController(m *Manager, d store.Due) *controller {
 	return &controller{Manager: m, id: d.ID, account: d.Account, wake: make(chan struct{}, 1),
-		sessions: map[string]*session{}}
+		sessions: map[string]*session{}, ended: map[string]archive{}}
 }
 
 func (c *controller) run(ctx context.Context) {

@@ -24,7 +24,11 @@ func (p *pass) expireSnapshots() {
 	var kept []rds.Snapshot
 	for n, s := range p.snapshots {
 		spent := s.Purpose == rds.Seed || s.Failure != "" && p.now.Sub(s.Created) > failureRest
-		expired := !held && s.Failure == "" && !p.neededUntil(n, retention).After(cutoff)
+		needed := p.neededUntil(n, retention)
+		if strings.HasPrefix(s.Name, upgradePrefix) && d.Deleted.IsZero() {
+			needed = later(needed, s.Taken.Add(keepBeforeUpgrade-retention))
+		}
+		expired := !held && s.Failure == "" && !needed.After(cutoff)
 		if s.IsManual() || !s.Done || !spent && !expired || p.inUse(&s) {
 			kept = append(kept, s)
 			continue
@@ -49,9 +53,6 @@ func (p *pass) expireSnapshots() {
 // neededUntil returns the last time that only the n-th snapshot can restore. A database always keeps its newest.
 func (p *pass) neededUntil(n int, retention time.Duration) time.Time {
 	s := &p.snapshots[n]
-	if strings.HasPrefix(s.Name, upgradePrefix) && p.d.Deleted.IsZero() && retention < keepBeforeUpgrade {
-		return s.Taken.Add(keepBeforeUpgrade - retention)
-	}
 	if retention == 0 {
 		return time.Time{}
 	}

@@ -49,15 +49,17 @@ func (p *pass) choosePrimary() {
 		p.again(busyEvery)
 		return
 	}
-	promotable := p.d.Sync == rds.InSync && !p.halted() && p.status(standby) != nil && !p.rolledBack(standby) &&
-		standby.Stopping.IsZero() && p.status(standby).Broken == ""
+	other := p.status(standby)
+	intact := other != nil && !p.rolledBack(standby)
+	works := intact && !p.halted() && standby.Stopping.IsZero() && other.Broken == "" && other.Phase != channel.Failing
+	promotable := works && p.d.Sync == rds.InSync
 	switch {
 	case epoch > p.d.Epoch:
 		p.d.Epoch = epoch
 		p.promote(newest, "its volume shows that it was promoted after the cloud's records were saved")
 	case p.rolledBack(primary) && promotable:
 		p.promote(standby, "the primary's volume was lost")
-	case p.rolledBack(primary) && p.status(standby) != nil && !p.rolledBack(standby) && standby.Serving:
+	case p.rolledBack(primary) && intact && (standby.Serving || other.Database == p.id && other.Epoch == p.d.Epoch):
 		p.promote(standby, "the primary's volume was lost. The standby was not in sync, so the last commits may be missing")
 	case p.rolledBack(primary) && p.status(primary) != nil:
 		p.event(p.arnOf(primary), "recovery", 21, "The volume was lost, and has been recreated from the cloud's backup. "+
@@ -67,6 +69,12 @@ func (p *pass) choosePrimary() {
 		if why := p.reasonToFailOver(primary, standby); why != "" {
 			p.promote(standby, why)
 		}
+	case !works || !p.d.Doubted || p.status(primary) != nil || !other.PrimarySilent:
+	case p.d.FailOver != "":
+		p.promote(standby, "its owner has asked for it. The standby may not have been in sync, so commits may be missing")
+	default:
+		p.complain(primary.Member, "", "The primary has not answered since the cloud's records were restored. The standby "+
+			"may lack later commits, so it takes over only if you force a failover.")
 	}
 }
 
@@ -94,7 +102,7 @@ func (p *pass) reasonToFailOver(primary, standby *rds.Server) string {
 		return ""
 	}
 	p.again(busyEvery)
-	restarts := !primary.Stopping.IsZero() || !primary.Serving && p.now.Sub(primary.Started) < restartTime
+	restarts := p.now.Sub(primary.Stopping) < restartTime || !primary.Serving && p.now.Sub(primary.Started) < restartTime
 	i := p.machines[primary.ID].Instance
 	bothBoot := p.elapsed(p.seen[standby.ID].booted) < min(reportTime, p.now.Sub(p.d.Synced)) // as after a power failure
 	if (restarts || bothBoot) && !i.Impaired {
@@ -147,13 +155,16 @@ func (p *pass) synchronize() {
 		}
 		d.Sync = rds.Async
 	case d.Sync == rds.Async && p.serves(primary) && !status.StandbyLost && p.serves(standby) &&
-		p.status(standby).CaughtUp && !p.status(standby).PrimarySilent && p.onlyStandbyAcknowledges():
+		p.settled(standby) && p.status(standby).CaughtUp && !p.status(standby).PrimarySilent && p.onlyStandbyAcknowledges():
 		d.Sync, d.Term = rds.Syncing, max(d.Term, status.InSyncTerm)+1
 	case d.Sync == rds.Syncing && status != nil && status.InSyncTerm == d.Term:
 		d.Sync, d.Synced = rds.InSync, p.now
 		p.event(d.ARN(), "availability", 0, "The standby in %s has every commit.%s", standby.Zone, p.shared(primary, standby))
 	}
-	if d.FailOver != "" && (best == nil && !p.awaitsReplica() || d.FailOver == primary.Member && d.Cluster != nil) {
+	d.Doubted = d.Doubted && d.Sync == rds.Syncing
+	target := d.Member(d.FailOver)
+	gone := d.FailOver != rds.AnyMember && (target == nil || target.Deleting)
+	if gone || best == nil && !p.awaitsReplica() || d.FailOver == primary.Member && d.Cluster != nil {
 		d.FailOver = ""
 	}
 }

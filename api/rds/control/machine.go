@@ -84,7 +84,7 @@ func (p *pass) launch(s *rds.Server, member *rds.Member) {
 	if s.Serving = false; member == nil || member.Deleting || p.halted() {
 		return
 	}
-	want := serviceguest.Durable{Spec: p.spec(member), Public: member.Public}
+	want := serviceguest.Durable{Spec: p.spec(member), Public: member.Public, Set: p.id}
 	zone, ready := p.chooseDisk(s, member, &want.Disk)
 	if !ready {
 		return
@@ -127,6 +127,8 @@ func (p *pass) chooseDisk(s *rds.Server, member *rds.Member, disk *serviceguest.
 	seed, size := &p.source, member.StorageGiB
 	if s.ID != p.d.Primary {
 		seed, size = p.snapshot(s.Seed), max(size, p.primary().SizeGiB)
+	} else if p.d.Source != nil {
+		size = max(size, p.d.Source.SizeGiB)
 	}
 	switch {
 	case s.ID == p.d.Primary && p.d.Source == nil:

@@ -46,22 +46,34 @@ func (p *pass) maintain() {
 		d.Outdated = p.installedVersion()
 	}
 	start := d.Maintenance.Last(p.now, rds.Week)
-	p.again(start.Add(rds.Week).Sub(p.now))
-	open := p.now.Sub(start) < d.Maintenance.Length && !start.Equal(d.Maintained) && !p.halted() && d.Initialized &&
-		p.doubts.Stopped(deletion.Hold, deletion.Suspension, deletion.Outage) == ""
+	open := p.isOpen(d.Maintenance) && !start.Equal(d.Maintained)
+	automatic := d.Cluster == nil || d.Cluster.Recorded["AutoMinorVersionUpgrade"] != "false"
 	for n := range d.Members {
 		m := &d.Members[n]
-		if open && m.Pending != (rds.Pending{}) {
+		switch own := m.Maintenance.Length > 0; {
+		case m.Pending == (rds.Pending{}):
+		case own && p.isOpen(m.Maintenance):
+			d.ApplyPending(m)
+			m.Status = rds.Modifying
+		case !own && open:
 			d.ApplyPending(m)
 			m.Status, d.Maintained = rds.Modifying, start
 		}
-		if open && d.Outdated != "" && m == d.Writer() && m.AutoUpgrade {
+		if open && d.Outdated != "" && m == d.Writer() && m.AutoUpgrade && automatic {
 			d.Upgrade, d.Maintained = true, start
 		}
 	}
 	if d.Upgrade {
 		p.upgrade()
 	}
+}
+
+// isOpen reports whether a maintenance window may be used now, and asks for a pass when it next begins.
+func (p *pass) isOpen(w rds.Window) bool {
+	start := w.Last(p.now, rds.Week)
+	p.again(start.Add(rds.Week).Sub(p.now))
+	return p.now.Sub(start) < w.Length && !p.halted() && p.d.Initialized &&
+		p.doubts.Stopped(deletion.Hold, deletion.Suspension, deletion.Outage) == ""
 }
 
 func (p *pass) upgrade() {

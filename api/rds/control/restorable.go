@@ -109,10 +109,11 @@ func (m *Manager) SourceAt(
 		return source, base, outside(all, t)
 	}
 	base = best.base
+	source = rds.Source{Snapshot: base.ARN, SizeGiB: base.SizeGiB, Database: d.ID, Pieces: best.Pieces, Until: t.UTC()}
 	if primary := d.Server(d.Primary); primary != nil { // the log may add as much as the source has grown
-		base.SizeGiB = max(base.SizeGiB, primary.SizeGiB)
+		source.SizeGiB = max(source.SizeGiB, primary.SizeGiB)
 	}
-	return rds.Source{Snapshot: base.ARN, Database: d.ID, Pieces: best.Pieces, Until: t.UTC()}, base, nil
+	return source, base, nil
 }
 
 func outside(all []span, t time.Time) error {

@@ -99,7 +99,7 @@ func (p *pass) finishDeletion() {
 		}
 	}
 	if s := p.primary(); s != nil && !d.Deleting && p.leavesVolume(s) && p.isOff(s) {
-		s.Member = ""
+		s.Member, d.FailingOver = "", false
 	}
 	name, arn := d.Identifier(), d.ARN()
 	if d.Deleting && len(d.Servers) > 0 {

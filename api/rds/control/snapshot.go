@@ -30,6 +30,14 @@ func (p *pass) snapshot(arn string) *rds.Snapshot {
 // followLog notes new pieces, and begins and ends chains.
 func (p *pass) followLog() {
 	log := &p.d.Log
+	for n, chain := range log.Ended {
+		if a := p.ended[chain.ID]; a.pieces > chain.Pieces {
+			log.Ended[n].Pieces, log.Ended[n].Until = a.pieces, a.until.UTC()
+			for _, piece := range a.unnoted {
+				log.Bytes += piece.size
+			}
+		}
+	}
 	if p.log.chain == log.Chain && p.log.gap {
 		p.event(p.d.ARN(), "backup", 0, "The archived log has a gap after %s. A new snapshot follows, and the times "+
 			"between the two cannot be restored.", p.log.until.UTC().Format(time.RFC3339))

@@ -92,6 +92,7 @@ type Secret struct {
 // A Source is the backup from which a Database is made.
 type Source struct {
 	Snapshot string // an ARN
+	SizeGiB  int64  // that its data needs
 
 	// For a restore to a time: the database whose log follows the snapshot, how many pieces its chain has at least, and
 	// the time of the last commit.
@@ -133,8 +134,12 @@ func (d *Database) StorageGiB() (n int64) {
 	if primary == nil {
 		primary = &Server{}
 	}
+	least := primary.SizeGiB
+	if d.Source != nil {
+		least = max(least, d.Source.SizeGiB)
+	}
 	for _, m := range d.Members {
-		size := max(m.StorageGiB, primary.SizeGiB)
+		size := max(m.StorageGiB, least)
 		for _, s := range d.ServersOf(m.ID) {
 			size = max(size, s.SizeGiB)
 		}

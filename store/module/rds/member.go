@@ -64,6 +64,8 @@ type Member struct {
 	AutoUpgrade bool   `json:",omitempty"`
 	Tier        int    `json:",omitempty"` // the reader with the lowest one is its cluster's standby
 
+	Maintenance Window `json:",omitzero"` // for the own changes of a replica or a cluster's member, if it has one
+
 	// StorageGiB is the least size. Its volumes grow up to MaxStorageGiB, and raise StorageGiB with them. With a maximum
 	// of 0, they grow up to the quota, and StorageGiB stays, because Terraform would take a change for drift.
 	StorageGiB       int64

@@ -12,6 +12,9 @@ import (
 	"eucad/store/module/ec2"
 )
 
+// unknownTerms exceeds the number of terms that lost records can have begun.
+const unknownTerms = 1 << 20
+
 // A later is what the newest readable store knows. Volumes never go back, so the restored rows follow it wherever they
 // describe what is on a volume.
 type later struct {
@@ -29,8 +32,12 @@ func followVolumes(ctx context.Context, r *store.Restoration) error {
 	all, err := Databases.All(ctx, r)
 	var managed []string
 	for _, d := range all {
-		if n := l.databases[d.ID]; n.Initialized && !n.Deleting && n.Server(n.Primary) != nil && !d.Deleting {
+		n := l.databases[d.ID]
+		if n.Initialized && !n.Deleting && n.Server(n.Primary) != nil && !d.Deleting {
 			err = cmp.Or(err, l.follow(ctx, &d, &n))
+		}
+		if d.Sync == InSync && r.Records != store.CurrentRecords && !(n.Initialized && r.Last) {
+			d.Sync, d.Doubted, d.Term = Syncing, true, d.Term+unknownTerms
 		}
 		delete(l.databases, d.ID)
 		if d.Secret != nil && r.Records == store.RewoundRecords {

@@ -16,6 +16,9 @@ type Replication struct {
 	Sync    Sync   `json:",omitempty"`
 	Term    uint64 `json:",omitempty"` // grows whenever Sync becomes Syncing
 
+	// Doubted says that restored records had it InSync. It is Syncing until the primary has confirmed that.
+	Doubted bool `json:",omitempty"`
+
 	Synced time.Time `json:",omitzero"` // when it last became InSync
 
 	FailingOver bool      `json:",omitempty"` // the new primary has yet to serve
