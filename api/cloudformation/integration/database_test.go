@@ -1,6 +1,8 @@
 package integration
 
 import (
+	"cmp"
+	"context"
 	"os"
 	"regexp"
 	"strings"
@@ -9,6 +11,9 @@ import (
 
 	"eucad/api/cloudformation/cfntest"
 	"eucad/api/service/servicetest"
+	"eucad/store"
+	"eucad/store/cloud"
+	"eucad/store/module/ec2"
 )
 
 // databaseTemplate has the instance Main with further properties, and then further resources.
@@ -71,6 +76,51 @@ func TestDatabasesLeaveFinalSnapshots(t *testing.T) {
 		s = c.Stack("plain")
 		s.Start("CreateStack", databaseTemplate("StorageEncrypted: true, DBSnapshotIdentifier: "+snapshot)).OK()
 		s.Expect("ROLLBACK_COMPLETE", "is not encrypted")
+		s = c.Stack("keyed")
+		s.Start("CreateStack", databaseTemplate("KmsKeyId: !Ref Key, DBSnapshotIdentifier: "+snapshot,
+			"Key: {Type: AWS::KMS::Key}")).OK()
+		s.Expect("ROLLBACK_COMPLETE", "keeps the encryption of its source")
+	})
+}
+
+func TestDatabaseRollbacks(t *testing.T) {
+	cfntest.Simulate(t, func(c *cfntest.Cloud) {
+		s := c.Stack("grown").Create(databaseTemplate("AllocatedStorage: 20, MaxAllocatedStorage: 50"))
+		s.Start("UpdateStack", databaseTemplate("AllocatedStorage: 100, MaxAllocatedStorage: 200", failsAfterMain)).OK()
+		s.Expect("UPDATE_ROLLBACK_COMPLETE", "keeps its MaxAllocatedStorage")
+
+		c.Stack("source").Create(`Resources:
+  Cluster: {Type: AWS::RDS::DBCluster, Properties: {DBClusterIdentifier: source, Engine: aurora-postgresql,
+    MasterUsername: ann, MasterUserPassword: ` + password + `}}
+  Writer: {Type: AWS::RDS::DBInstance, Properties: {Engine: aurora-postgresql, DBInstanceClass: db.t3.medium,
+    DBClusterIdentifier: !Ref Cluster}}`)
+		s = c.Stack("copy")
+		s.Start("CreateStack", `Resources:
+  Main: {Type: AWS::RDS::DBCluster, Properties: {SourceDBClusterIdentifier: source, UseLatestRestorableTime: true}}
+  `+failsAfterMain).OK()
+		s.Expect("ROLLBACK_COMPLETE", "has not been restored yet")
+	})
+}
+
+func TestDatabaseOutlivesAFailedFinalSnapshot(t *testing.T) {
+	cfntest.Simulate(t, func(c *cfntest.Cloud) {
+		s := c.Stack("shop").Create(databaseTemplate("AllocatedStorage: 20"))
+		id := s.PhysicalID("Main")
+		setState := func(state cloud.VolumeState) { // a volume in the state error has no snapshots
+			c.Must(c.Write(t.Context(), func(ctx context.Context, tx store.Tx) error {
+				all, err := ec2.Volumes.All(ctx, tx)
+				all[0].State = state
+				return cmp.Or(err, ec2.Volumes.Put(ctx, tx, all[0]))
+			}))
+		}
+		c.Root.Query("rds:StopDBInstance", "DBInstanceIdentifier", id).OK()
+		time.Sleep(time.Minute)
+		setState(cloud.VolumeError)
+		s.Call("DeleteStack").OK()
+		s.Expect("DELETE_FAILED", "has failed, so the database stays")
+		describeInstance(c, id).OK()
+		setState(cloud.VolumeInUse)
+		finalSnapshot(c, s.Delete(), id)
 	})
 }
 

@@ -3,6 +3,7 @@ package rds
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"maps"
 	"slices"
@@ -117,6 +118,11 @@ func (d *database) create(ctx context.Context, s *step, action string, in values
 		if s.New.Bool("StorageEncrypted") && !item.Bool("StorageEncrypted") && !d.isMember(item) {
 			return nil, resource.Failf("StorageEncrypted is true, but the source of %s is not encrypted.", s.ID)
 		}
+		if _, takes := resource.Member(input, "KmsKeyId"); !takes && !d.isMember(item) {
+			if err := checkKey(ctx, s, item.String("KmsKeyId")); err != nil {
+				return nil, err
+			}
+		}
 		actual := maps.Clone(item)
 		d.toProperties(s.New, actual)
 		return d.changes(ctx, s, item, slices.DeleteFunc(later, func(path string) bool {
@@ -127,6 +133,20 @@ func (d *database) create(ctx context.Context, s *step, action string, in values
 		return err
 	}
 	return d.modify(ctx, s, changes, true)
+}
+
+// checkKey fails if a template names another key than the one that a restored database has inherited.
+func checkKey(ctx context.Context, s *step, inherited string) error {
+	key := s.New.String("KmsKeyId")
+	if key == "" || key == inherited {
+		return nil
+	}
+	out, err := s.Read(ctx, "kms:DescribeKey", values{"KeyId": key})
+	if err == nil && out.String("KeyMetadata.Arn") != inherited {
+		return resource.Failf("KmsKeyId is %s, but a restored database keeps the encryption of its source. Remove the "+
+			"property, or name the source's key.", key)
+	}
+	return err
 }
 
 // delete accepts a database that is being deleted already.
@@ -145,16 +165,34 @@ func (d *database) delete(ctx context.Context, s *step, in values) error {
 func (d *database) deleteWithSnapshot(ctx context.Context, s *step) error {
 	name, err := resource.Remember(s, "name", func() (string, error) {
 		item, err := d.idle(ctx, s, s.ID)
-		if item.Has(replicaSource) || d.isMember(item) || item.String(d.status) == "deleting" {
+		if item.Has(replicaSource) || d.isMember(item) {
 			return "", err
 		}
-		return identifier(fmt.Sprintf("%.100s-snapshot-%.100s-%s", s.StackName, s.LogicalID, s.Unique), nil), err
+		// Each attempt needs another name, because a snapshot that has failed keeps its own.
+		return identifier(fmt.Sprintf("%.100s-snapshot-%.100s-%.12s", s.StackName, s.LogicalID, rand.Text()), nil), err
 	})
 	if err != nil || name == "" {
 		return err
 	}
+	err = s.Once("call", func() error { return d.delete(ctx, s, values{"FinalDBSnapshotIdentifier": name}) })
+	if err != nil && strings.Contains(resource.Describe(err), "has no data yet") {
+		s.Report("Deleting the database without a snapshot, because it has not been restored yet")
+		return nil
+	} else if err != nil {
+		return err
+	}
 	s.Report("Deleting the database with the final snapshot %s", name)
-	return d.delete(ctx, s, values{"FinalDBSnapshotIdentifier": name})
+	// The deletion without a snapshot follows, and must find nothing.
+	item, err := d.describe(ctx, s, s.ID)
+	switch deadline := s.Started.Add(maxWait); {
+	case err != nil:
+		return err
+	case item.String(d.status) != "deleting":
+		return resource.Failf("The final snapshot of %s has failed, so the database stays. Its events in RDS say why.", s.ID)
+	case s.Now.Before(deadline):
+		return resource.WaitUntil(deadline, s.ID+" is being deleted")
+	}
+	return resource.Failf("The final snapshot of %s is not complete after %v.", s.ID, maxWait)
 }
 
 // isMember reports whether properties or a description are those of an instance in a cluster.

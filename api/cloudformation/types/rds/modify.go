@@ -101,6 +101,15 @@ func keepIrreversible(s *step, item, in values) {
 		s.Report("The database keeps its size of %d GiB, because storage cannot shrink", size)
 		delete(in, "AllocatedStorage")
 	}
+	if s.Rollback && in.Int("MaxAllocatedStorage", size) < size {
+		s.Report("The database keeps its MaxAllocatedStorage, because its size exceeds the former one")
+		delete(in, "MaxAllocatedStorage")
+	}
+	if s.Rollback && in.Has("ManageMasterUserPassword") && item.Has("MasterUserSecret") && !in.Has(password) &&
+		!in.Bool("ManageMasterUserPassword") {
+		s.Report("The master password stays in Secrets Manager, because the former template has none")
+		delete(in, "ManageMasterUserPassword")
+	}
 	if version := item.String("EngineVersion"); s.Rollback && in.Has("EngineVersion") {
 		if in.String("EngineVersion") != version {
 			s.Report("The database keeps the version %s, because an upgrade cannot be undone", version)
