@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"strings"
 
 	"eucad/store"
 	"eucad/store/cloud"
@@ -26,6 +27,7 @@ func (k *Keeper) CheckPack(ctx context.Context, rx store.Rx, name string) error 
 // findPacks returns a zero Pack for "", and in a simulation.
 func (k *Keeper) findPacks(ctx context.Context, rx store.Rx, names ...string) ([]cloud.Pack, error) {
 	packs := make([]cloud.Pack, len(names))
+	var missing []string
 	for n, name := range names {
 		if name == "" || k.Simulated {
 			continue
@@ -35,14 +37,25 @@ func (k *Keeper) findPacks(ctx context.Context, rx store.Rx, names ...string) ([
 			return nil, err
 		}
 		if !ok {
-			return nil, cloud.Faultf(NoPack, "The pack %[1]s is not installed in this cloud. Its operator can add it with: "+
-				"eucad pack import %[1]s.pack. If that file did not come with eucad's packages, "+
-				"scripts/image/pack %[1]s builds it on any Debian. In a cloud from scripts/up, one command does both: "+
-				"scripts/up --packs %[1]s", name)
+			missing = append(missing, name)
 		}
 		packs[n] = p
 	}
+	if missing != nil {
+		return nil, notInstalled(missing)
+	}
 	return packs, nil
+}
+
+func notInstalled(names []string) error {
+	var text string
+	for _, name := range names {
+		text += fmt.Sprintf("The pack %[1]s is not installed in this cloud. Its operator can add it with: "+
+			"eucad pack import %[1]s.pack. ", name)
+	}
+	return cloud.Faultf(NoPack, "%sIf a file did not come with eucad's packages, scripts/image/pack %s builds it on any "+
+		"Debian. In a cloud from scripts/up, one command does it all: scripts/up --packs %s",
+		text, names[len(names)-1], strings.Join(names, " "))
 }
 
 // setSoftware gives a guest the installed packs.
@@ -62,12 +75,18 @@ func (k *Keeper) setSoftware(ctx context.Context, rx store.Rx, i *cloud.Instance
 
 // InstallSupervisor makes this program the supervisor of new guests. All nodes thus attach the same bytes. Call it
 // before Launch and Restart, outside their transaction.
-func (k *Keeper) InstallSupervisor(ctx context.Context) error {
+func (k *Keeper) InstallSupervisor(ctx context.Context) (err error) {
 	k.supervisor.Lock()
 	defer k.supervisor.Unlock()
 	if k.supervisor.installed || k.Simulated {
 		return nil
 	}
+	defer func() {
+		if ctx.Err() == nil {
+			k.DB.Troubles().Note("the supervisor of service guests", err, "no function or new database starts meanwhile, "+
+				"and databases restart with their old one: free space for images, or repair their backend")
+		}
+	}()
 	image, err := k.Supervisor(ctx)
 	if err != nil {
 		return fmt.Errorf("store the supervisor of service guests: %w", err)
