@@ -56,6 +56,7 @@ func resumeCommand() *cli.Command {
 			}
 			return show(ctx, c, "POST", "/accounts/"+url.PathEscape(name)+"/resume", func(t table, a cloud.Account) {
 				t.row("account " + a.Name + " is active; stopped instances stay stopped until their owner or group starts them")
+				t.row("any databases that the suspension stopped start by themselves")
 			})
 		},
 	}

@@ -15,6 +15,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -105,11 +106,11 @@ func (s space) problem(account string, held int64, effect string) error {
 	return fmt.Errorf("%s holds %d of %d MiB and the disk is nearly full, so %s", account, held>>20, s.total>>20, effect)
 }
 
-// NameOf returns the name of an account, or its ID if that cannot be read.
+// NameOf returns the name of an account or of a companion's tenant, or the ID if that cannot be read.
 func (g *Guard) NameOf(ctx context.Context, id string) (name string) {
 	_ = g.db.Read(ctx, func(rx store.Rx) error { // a finding matters more than the name in it
 		a, _, err := store.Accounts.Find(ctx, rx, id)
-		name = a.Name
+		name = strings.TrimSuffix(a.Name, cloud.CompanionName(""))
 		return err
 	})
 	return cmp.Or(name, id)
