@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -64,10 +65,14 @@ func BenchmarkDatabaseRestore(b *testing.B) {
 	shop, p := clientOf(d.createPostgres("shop", "--backup-retention-period", "0")), d.bootPeer()
 	p.call("start_postgres")
 	sameAnswer(shop, p.benchClient, postgresSetup)
+	var peerFiller string
+	var filling sync.WaitGroup
+	defer filling.Wait()
+	filling.Go(func() { peerFiller = p.fill(mib) })
 	filler := shop.fill(mib)
 	d.text("rds modify-db-instance --db-instance-identifier shop --backup-retention-period 1 --apply-immediately")
-	if got := p.fill(mib); got != filler {
-		b.Fatalf("the peer's data is %q, and eucad's %q", got, filler)
+	if filling.Wait(); peerFiller != filler {
+		b.Fatalf("the peer's data is %q, and eucad's %q", peerFiller, filler)
 	}
 	p.call("start_backups")
 	d.eventually("shop has a snapshot", func() error {
