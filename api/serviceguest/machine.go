@@ -105,7 +105,7 @@ func (k *Keeper) Dial(life context.Context, id string) (*control.Client, error) 
 	if err != nil {
 		return nil, fmt.Errorf("connect to the service guest %s: %w", id, err)
 	}
-	client, err := control.Dial(ctx, conn)
+	client, err := control.DialDurable(ctx, conn)
 	if err != nil {
 		return nil, fmt.Errorf("connect to the service guest %s: %w", id, err)
 	}

@@ -24,6 +24,9 @@ const (
 
 	pingAfter   = 15 * time.Second
 	pingTimeout = 45 * time.Second // an emulated guest on a busy host is slow
+
+	// A durable guest is asked for its metrics each minute. Pings in between would cost more than all else that it needs.
+	durablePingAfter = 75 * time.Second
 )
 
 // A Client is one connection to a guest's supervisor. Its methods may be called concurrently.
@@ -35,6 +38,15 @@ type Client struct {
 // Dial waits until the supervisor answers on conn, or ctx ends. The client owns conn, and Dial closes it on failure.
 // Closing conn must interrupt its Read and Write. A new connection to a guest ends the previous one.
 func Dial(ctx context.Context, conn io.ReadWriteCloser) (*Client, error) {
+	return dialWith(ctx, conn, pingAfter)
+}
+
+// DialDurable is Dial for a guest whose failover does not depend on this connection. It notices a hang later.
+func DialDurable(ctx context.Context, conn io.ReadWriteCloser) (*Client, error) {
+	return dialWith(ctx, conn, durablePingAfter)
+}
+
+func dialWith(ctx context.Context, conn io.ReadWriteCloser, pingAfter time.Duration) (*Client, error) {
 	r := bufio.NewReaderSize(conn, 32<<10)
 	port := &hostPort{Reader: &pacedFrames{Reader: r}, conn: conn, done: make(chan struct{})}
 	if err := greet(ctx, conn, r); err != nil {
