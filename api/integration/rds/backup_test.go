@@ -1,6 +1,8 @@
 package rds
 
 import (
+	"cmp"
+	"context"
 	"testing"
 	"time"
 
@@ -67,7 +69,13 @@ func TestSnapshotsAndRestores(t *testing.T) {
 // The row counts too few pieces if the archive could not be read at a failover.
 func TestEndedLogIsFoundAgain(t *testing.T) {
 	inOperatorSite(t, func(s *site) {
-		s.create("shop", "MultiAZ=true")
+		d := s.create("shop", "MultiAZ=true")
+		// A simulated log has only its first piece, which must not expire.
+		s.Must(s.Write(s.t.Context(), func(ctx context.Context, tx store.Tx) error {
+			all, err := rds.SnapshotsOf(d.AccountID, d.ID).All(ctx, tx)
+			all[0].Piece = 0
+			return cmp.Or(err, rds.Snapshots.Put(ctx, tx, all[0]))
+		}))
 		s.apply("RebootDBInstance DBInstanceIdentifier=shop ForceFailover=true")
 		s.change("shop", func(_ store.Rx, d *rds.Database) bool {
 			d.Log.Ended[0].Pieces, d.Log.Ended[0].Until = 0, time.Time{}
